@@ -5691,6 +5691,60 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Rollback settings
+  /v1/recipes/{recipe}/thresholds:
+    post:
+      tags:
+        - Recipes
+      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+      operationId: saveThresholds
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SaveThresholdsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SaveThresholdsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: A confirmed defect would pass, or the YAML cannot be edited.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The recipe or its model has changed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Save thresholds
   /v1/recipes:
     get:
       tags:
@@ -5806,41 +5860,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get recipe
-  /v1/recipes/{name}/revisions:
-    get:
-      tags:
-        - Recipes
-      description: Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns NOT_FOUND for an unknown name.
-      operationId: listRecipeRevisions
-      parameters:
-        - name: name
-          in: path
-          description: 'Empty: all recipes.'
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ListRecipeRevisionsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: List recipe revisions
   /v1/recipes/revisions:
     get:
       tags:
@@ -5867,65 +5886,11 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List all recipe revisions
-  /v1/recipes/{name}/rollback:
-    post:
-      tags:
-        - Recipes
-      description: Restores a recipe's earlier content, by saving it as a new revision.
-      operationId: rollbackRecipe
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RollbackRecipeRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RollbackRecipeResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The recipe cannot judge, for example without its model.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          description: The change is not based on the active revision.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Rollback recipe
   /v1/recipes/{name}/retire:
     post:
       tags:
         - Recipes
-      description: Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+      description: Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
       operationId: retireRecipe
       parameters:
         - name: name
@@ -5975,105 +5940,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Retire recipe
-  /v1/recipes/{recipe}/scores:
-    get:
-      tags:
-        - Recipes
-      description: Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-      operationId: getScores
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-        - name: class
-          in: query
-          description: The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore.
-          schema:
-            type: string
-        - name: last
-          in: query
-          description: How many of the newest parts to read, 1 to 10000; 0 means 1000.
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/GetScoresResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get scores
-  /v1/recipes/{recipe}/thresholds:
-    post:
-      tags:
-        - Recipes
-      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-      operationId: saveThresholds
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/SaveThresholdsRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/SaveThresholdsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: A confirmed defect would pass, or the YAML cannot be edited.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          description: The recipe or its model has changed.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Save thresholds
   /v1/recipes/{name}/archive:
     get:
       tags:
@@ -6390,106 +6256,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Profile model
-  /v1/models/{name}/activate:
-    post:
-      tags:
-        - Models
-      description: Makes a model version the active one. Recipes use the active version unless they specify @version. First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame. On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-      operationId: activateModel
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/ActivateModelRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ActivateModelResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The version fails its golden check.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          $ref: '#/components/responses/Stale'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Activate model
-  /v1/models/{name}/rollback:
-    post:
-      tags:
-        - Models
-      description: Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten seconds to prepare, but cannot prevent the rollback.
-      operationId: rollbackModel
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RollbackModelRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RollbackModelResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: No other version was active before, or it fails its golden check.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          $ref: '#/components/responses/Stale'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Rollback model
   /v1/models/{name}/versions/{version}/remove:
     post:
       tags:
@@ -6543,58 +6309,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Remove model
-  /v1/activations:
-    get:
-      tags:
-        - Models
-      description: Returns a page of the history of model activations, newest first.
-      operationId: listActivations
-      parameters:
-        - name: name
-          in: query
-          description: The model whose history to list. Empty means all models.
-          schema:
-            type: string
-        - name: page_size
-          in: query
-          description: 1 to 1000; 0 means 100.
-          schema:
-            type: integer
-            format: int32
-            minimum: 0
-            maximum: 1000
-        - name: page_token
-          in: query
-          description: The previous page's next_page_token.
-          schema:
-            type: string
-        - name: with_versions
-          in: query
-          description: Also list when versions were added and removed.
-          schema:
-            type: boolean
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ListActivationsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: List activations
   /v1/models/golden:
     post:
       tags:
@@ -6879,48 +6593,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Find part
-  /v1/recipes/teach:
-    post:
-      tags:
-        - Trials
-      description: Trains the model for one of a recipe's tools, from 3 to 200 images of good and bad parts. The new model version is stored, but not activated.
-      operationId: teachTool
-      requestBody:
-        content:
-          multipart/form-data:
-            schema:
-              $ref: '#/components/schemas/TeachToolForm'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/TeachToolResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The model was not taught, or another recipe uses it.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Teach tool
   /v1/templates/{sha256}:
     get:
       tags:
@@ -7188,7 +6860,7 @@ paths:
     post:
       tags:
         - Drafts
-      description: Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+      description: Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame. Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and PERMISSION_DENIED if the requested override needs an admin.
       operationId: releaseDraft
       parameters:
         - name: id
@@ -7917,41 +7589,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Add test files
-  /v1/recipes/{name}/archive/preview:
-    get:
-      tags:
-        - Products
-      description: Says whether a product's images would fit into its file.
-      operationId: previewProductExport
-      parameters:
-        - name: name
-          in: path
-          description: The recipe's name.
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/PreviewProductExportResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Preview product export
   /v1/products:
     get:
       tags:
@@ -7986,155 +7623,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List products
-    post:
-      tags:
-        - Products
-      description: Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
-      operationId: createProduct
-      requestBody:
-        content:
-          multipart/form-data:
-            schema:
-              $ref: '#/components/schemas/CreateProductForm'
-        required: true
-      responses:
-        "200":
-          description: The outcome of a dry run or an evaluation.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/CreateProductResponse'
-        "201":
-          description: The product was created.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/CreateProductResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The name is in use, a warning was not accepted, or this node cannot teach.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "422":
-          description: The image cannot be decoded.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Create product
-  /v1/products/{name}/learn:
-    post:
-      tags:
-        - Products
-      description: Retrains a model, and compares the new version with the active one on stored images. Depending on the LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds to minutes. Cancelling it leaves nothing behind.
-      operationId: learn
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/LearnRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/LearnResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The model cannot be improved on this node.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Learn
-  /v1/products/{name}/activate:
-    post:
-      tags:
-        - Products
-      description: Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out of date.
-      operationId: activateProposal
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/ActivateProposalRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ActivateProposalResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The proposal is out of date.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Activate proposal
   /v1/products/{name}/progress:
     get:
       tags:
@@ -8250,49 +7738,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Find taught image
-  /v1/sample/{kind}/{number}:
-    get:
-      tags:
-        - Products
-      description: Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
-      operationId: getSample
-      parameters:
-        - name: kind
-          in: path
-          description: good or bad.
-          required: true
-          schema:
-            type: string
-        - name: number
-          in: path
-          description: Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect.
-          required: true
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            image/jpeg:
-              schema:
-                type: string
-                format: binary
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get sample
   /v1/collections/{recipe}:
     get:
       tags:
@@ -8392,7 +7837,7 @@ paths:
     get:
       tags:
         - Products
-      description: Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+      description: Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds based on them. A part that is in both is listed once.
       operationId: getCollectionScores
       parameters:
         - name: recipe
@@ -8478,50 +7923,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Try collection image
-  /v1/collections/{recipe}/teach:
-    post:
-      tags:
-        - Products
-      description: Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
-      operationId: teachCollection
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/TeachCollectionRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/TeachCollectionResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          $ref: '#/components/responses/Conflict'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Teach collection
   /v1/collections/{recipe}/widen:
     post:
       tags:
@@ -8610,6 +8011,145 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Collect images
+  /v1/recipes/{name}/archive/preview:
+    get:
+      tags:
+        - Products
+      description: Says whether a product's images would fit into its file.
+      operationId: previewProductExport
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PreviewProductExportResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Preview product export
+  /v1/collections/{recipe}/teach:
+    post:
+      tags:
+        - Products
+      description: Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new version. A JSON body is limited to 4 MiB, so send the larger templates of an edited recipe in a multipart form.
+      operationId: teachCollection
+      parameters:
+        - name: recipe
+          in: path
+          description: The product's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TeachCollectionRequest'
+          multipart/form-data:
+            schema:
+              type: object
+              properties:
+                request:
+                  $ref: '#/components/schemas/TeachCollectionRequest'
+                template:
+                  description: New templates of the edited recipe, as files named KEY.png or KEY.jpg.
+                  type: array
+                  items:
+                    type: string
+                    format: binary
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TeachCollectionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The name is in use, or the model cannot be taught.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Teach collection
+  /v1/sample/{kind}/{number}:
+    get:
+      tags:
+        - Products
+      description: Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
+      operationId: getSample
+      parameters:
+        - name: kind
+          in: path
+          description: good or bad.
+          required: true
+          schema:
+            type: string
+        - name: number
+          in: path
+          description: Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect.
+          required: true
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get sample
   /v1/first-admin:
     get:
       tags:
@@ -9642,139 +9182,6 @@ components:
           description: The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted.
       required:
         - alarms
-    ActivateModelRequest:
-      type: object
-      properties:
-        version:
-          type: string
-        by:
-          type: string
-          description: The requester's name, for the audit log.
-        reason:
-          type: string
-          description: For the audit log.
-        base:
-          type: integer
-          description: The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the current revision is used.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - version
-      example:
-        version: "1"
-        by: eve
-        reason: ECO-112
-    ActivateModelResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-        changed:
-          type: boolean
-          description: False if the version was already active. The `activation` field then describes the earlier activation.
-      required:
-        - activation
-        - changed
-    ActivateProposalRequest:
-      type: object
-      properties:
-        version:
-          type: string
-        by:
-          type: string
-          description: The requester's name. With a credential, its name is recorded instead.
-        reason:
-          type: string
-          description: Added to the recorded reason.
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - version
-    ActivateProposalResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-      required:
-        - activation
-    Activation:
-      type: object
-      properties:
-        name:
-          type: string
-        action:
-          $ref: '#/components/schemas/ActivationAction'
-        from:
-          type: string
-          description: The previously active version, or empty if there was none. For a removal, this is the removed version.
-        to:
-          type: string
-          description: The version that was activated or added, if any.
-        digest:
-          type: string
-          description: The digest of the version that was activated or added.
-        time:
-          type: string
-          format: date-time
-          nullable: true
-        by:
-          type: string
-          description: The requester's name.
-        peer:
-          type: string
-          description: The requester's network address.
-        reason:
-          type: string
-        revision:
-          type: integer
-          description: The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-          format: int32
-        warning:
-          type: string
-          description: Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready.
-        nodesBehind:
-          allOf:
-            - $ref: '#/components/schemas/Problem'
-          description: The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent.
-          nullable: true
-        recipes:
-          type: array
-          items:
-            type: string
-          description: The recipes that were changed in the same step, for example to set the thresholds for a retrained model.
-      description: One entry of a model's history.
-      required:
-        - name
-        - action
-        - from
-        - to
-        - digest
-        - time
-        - by
-        - peer
-        - reason
-        - revision
-        - warning
-        - nodesBehind
-        - recipes
-    ActivationAction:
-      description: |-
-        The kind of event in a model's history.
-
-        - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
-        - `ACTIVATION_ACTION_ADD`: A version was added, without being activated.
-        - `ACTIVATION_ACTION_REMOVE`: A version was removed.
-      enum:
-        - ACTIVATION_ACTION_UNSPECIFIED
-        - ACTIVATION_ACTION_ACTIVATE
-        - ACTIVATION_ACTION_ROLLBACK
-        - ACTIVATION_ACTION_DEACTIVATE
-        - ACTIVATION_ACTION_ADD
-        - ACTIVATION_ACTION_REMOVE
-      type: string
     ActivityInterval:
       type: object
       properties:
@@ -11501,11 +10908,7 @@ components:
       properties:
         item:
           type: string
-          description: The id of the image in the collection. It is empty for an image that came with the request.
-        image:
-          type: integer
-          description: The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-          format: int32
+          description: The id of the image in the collection.
         region:
           type: string
         label:
@@ -11517,7 +10920,6 @@ components:
       description: One region of an image from which a classifier was taught.
       required:
         - item
-        - image
         - region
         - label
         - answer
@@ -11855,6 +11257,14 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
+        goodDecisions:
+          type: integer
+          description: The number of good images that operators have decided, that have no use, and that the version has not learned.
+          format: int32
+        badDecisions:
+          type: integer
+          description: The same for bad images.
+          format: int32
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11875,6 +11285,8 @@ components:
         - relabelled
         - refusedGood
         - notes
+        - goodDecisions
+        - badDecisions
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -12273,131 +11685,6 @@ components:
         - ca
         - plaintext
         - credentialFile
-    CreateProductForm:
-      type: object
-      properties:
-        name:
-          type: string
-          description: The name of the new model and its recipe.
-        image:
-          type: array
-          items:
-            type: string
-            format: binary
-          description: Image files.
-        result:
-          type: array
-          items:
-            type: string
-          description: The ids of recorded results whose images are also used for training.
-        ignore:
-          type: array
-          items:
-            type: string
-          description: 'Regions to ignore: left,top,right,bottom in px of the frame.'
-        grade:
-          type: string
-          description: 'The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically.'
-        size:
-          type: integer
-          description: The side of the model's input in px.
-          format: int32
-        line:
-          type: string
-          description: The line and station to which the new recipe is assigned.
-        station:
-          type: string
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        dry_run:
-          type: boolean
-          description: Only check the images for problems, and guess where the defects are. This is quick, and always uses the standard model type.
-        accept_warnings:
-          type: boolean
-          description: Teach despite warnings about images, which otherwise cause status 409.
-        accept_hidden:
-          type: boolean
-          description: Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409.
-        ignore_colour:
-          type: boolean
-          description: Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass.
-        label:
-          type: array
-          items:
-            type: string
-          description: 'The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`.'
-        cycle_time:
-          type: string
-          description: The time from one part to the next, such as 2.5s. Without it, one second is assumed.
-        review_share:
-          type: number
-          description: 'The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.'
-          format: double
-        evaluate:
-          type: boolean
-          description: Teach and report, but save nothing. To save that model, repeat the request without this field.
-        job:
-          type: string
-          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings.
-        outline:
-          type: array
-          items:
-            type: string
-          description: The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected.
-        align:
-          type: string
-          description: 'How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto.'
-        whole_crop:
-          type: boolean
-          description: Let the model see the whole crop around a silhouette, instead of painting the background over.
-        any_angle:
-          type: boolean
-          description: Accept a located part at any angle, even if all good parts point the same way.
-        box:
-          type: string
-          description: Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located.
-      description: A multipart form.
-      required:
-        - name
-    CreateProductResponse:
-      type: object
-      properties:
-        model:
-          allOf:
-            - $ref: '#/components/schemas/ModelRef'
-          description: The new model. Absent if the request set dry_run or evaluate, because nothing is saved then.
-          nullable: true
-        recipe:
-          type: string
-          description: The recipe's YAML.
-        images:
-          type: array
-          items:
-            $ref: '#/components/schemas/ScreenedImage'
-          description: The result of checking each training image. Uploaded files come first, followed by recorded frames, each in the request's order.
-        notes:
-          type: array
-          items:
-            type: string
-          description: Remaining steps for the user.
-        hiddenShare:
-          type: number
-          description: The fraction of the image that is excluded from inspection, from 0 to 1, if that is more than half. The user must then confirm it with accept_hidden. For smaller fractions the value is 0.
-          format: double
-        report:
-          allOf:
-            - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run.
-          nullable: true
-      description: The response of POST /v1/products. The request is a multipart form.
-      required:
-        - model
-        - recipe
-        - images
-        - notes
-        - hiddenShare
-        - report
     CreateStationRequest:
       type: object
       properties:
@@ -13166,18 +12453,6 @@ components:
         - serial
         - address
         - busy
-    FrameCounts:
-      type: object
-      properties:
-        good:
-          type: integer
-          format: int32
-        defective:
-          type: integer
-          format: int32
-      required:
-        - good
-        - defective
     FrameInfo:
       type: object
       properties:
@@ -13953,16 +13228,6 @@ components:
         - name
         - role
         - lines
-    ImageClasses:
-      type: object
-      properties:
-        regions:
-          type: object
-          additionalProperties:
-            type: integer
-            format: int32
-          description: The number of each region's class, by the region's name. A region without an entry is not taught.
-      description: The classes of one training image.
     ImageFormat:
       description: |-
         How image bytes are encoded.
@@ -14019,27 +13284,6 @@ components:
         - state
         - xxh128
         - node
-    ImageLabel:
-      type: object
-      properties:
-        result:
-          type: string
-          description: The result's id; empty for a file.
-        name:
-          type: string
-          description: The name of the file, or of the training image in the active version.
-        defective:
-          type: boolean
-        score:
-          type: number
-          description: The retrained model's anomaly score for the image, from 0 to 1.
-          format: double
-      description: A labelled image for a person to look at.
-      required:
-        - result
-        - name
-        - defective
-        - score
     ImageState:
       description: |-
         The storage state of an image.
@@ -14697,187 +13941,6 @@ components:
         - serial
         - frame
         - fault
-    LearnRequest:
-      type: object
-      properties:
-        by:
-          type: string
-          description: The requester's name. With a credential, its name is recorded instead.
-        grade:
-          type: string
-          description: standard or fine. Defaults to the active version's grade.
-    LearnResponse:
-      type: object
-      properties:
-        report:
-          $ref: '#/components/schemas/LearningReport'
-      required:
-        - report
-    LearningOutcome:
-      description: |-
-        How a retrained model version compares with the active one. The new version is proposed for activation if the outcome is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-
-        - `LEARNING_OUTCOME_CORRECTED`: Accuracy has not improved, but mislabelled training images were removed.
-        - `LEARNING_OUTCOME_LOSES_DEFECTS`: The new version misses defects that the active version finds.
-        - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
-        - `LEARNING_OUTCOME_TRADE_OFF`: The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-        - `LEARNING_OUTCOME_EXTENDED`: Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-        - `LEARNING_OUTCOME_RECALIBRATED`: Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-        - `LEARNING_OUTCOME_AWAITS_REVIEW`: The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-      enum:
-        - LEARNING_OUTCOME_UNSPECIFIED
-        - LEARNING_OUTCOME_BETTER
-        - LEARNING_OUTCOME_CORRECTED
-        - LEARNING_OUTCOME_NOT_BETTER
-        - LEARNING_OUTCOME_LOSES_DEFECTS
-        - LEARNING_OUTCOME_TOO_FEW
-        - LEARNING_OUTCOME_TRADE_OFF
-        - LEARNING_OUTCOME_EXTENDED
-        - LEARNING_OUTCOME_RECALIBRATED
-        - LEARNING_OUTCOME_AWAITS_REVIEW
-      type: string
-    LearningReport:
-      type: object
-      properties:
-        outcome:
-          $ref: '#/components/schemas/LearningOutcome'
-        base:
-          type: string
-          description: The version that was active.
-        version:
-          type: string
-          description: The new model version. Empty if that version was discarded.
-        operators:
-          type: array
-          items:
-            type: string
-          description: The operators whose decisions supplied new training labels.
-        added:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Frames added to the training images.
-        retracted:
-          type: integer
-          description: Training images removed because their decision was withdrawn or contradicted.
-          format: int32
-        disputed:
-          type: integer
-          description: The number of frames that were left out because operators' decisions on their part conflict.
-          format: int32
-        unusable:
-          type: integer
-          description: Frames not used because the image is gone, or no model could judge it.
-          format: int32
-        heldOut:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts, and the new version is tested on them by cross-validation.
-        confirmed:
-          type: integer
-          description: The number of known defective frames on which both versions were tested.
-          format: int32
-        passed:
-          type: integer
-          description: The number of sampled production frames that passed and were never reviewed.
-          format: int32
-        active:
-          $ref: '#/components/schemas/VersionScore'
-        candidate:
-          $ref: '#/components/schemas/VersionScore'
-        lost:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: The defective images that the active version detects but the new version misses.
-        outliers:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass.
-        doubtful:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageLabel'
-          description: The images that the new version considers mislabelled, the most doubtful first.
-        notes:
-          type: array
-          items:
-            type: string
-          description: Notes about files that were not learned or that the recipe does not accept.
-        grade:
-          type: string
-          description: standard or fine.
-        classifier:
-          type: boolean
-          description: True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with good examples.
-        classes:
-          type: array
-          items:
-            type: string
-          description: The defect classes that the new version can tell apart.
-        threshold:
-          type: number
-          description: The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score is now 0.5.
-          format: double
-        expected:
-          allOf:
-            - $ref: '#/components/schemas/ErrorRates'
-          description: The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only defects that were found without a model's help. Absent if no version was trained.
-          nullable: true
-        changes:
-          type: array
-          items:
-            $ref: '#/components/schemas/RuleChange'
-          description: The threshold changes that will be made to recipes when the new version is activated.
-        replays:
-          type: array
-          items:
-            type: string
-          description: The ids of the test runs that compared the two versions on stored images.
-        draft:
-          type: string
-          description: The id of the pending change (draft) that activates the new version. Empty if that version was discarded.
-        reviewShare:
-          type: number
-          description: The fraction of good parts that this model may send to review, from 0 to 1.
-          format: double
-        lineParts:
-          type: integer
-          description: The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The original training images were then used instead.
-          format: int32
-        inReview:
-          type: integer
-          description: The number of frames that had passed, but now await review because the new version flags them.
-          format: int32
-      required:
-        - outcome
-        - base
-        - version
-        - operators
-        - added
-        - retracted
-        - disputed
-        - unusable
-        - heldOut
-        - confirmed
-        - passed
-        - active
-        - candidate
-        - lost
-        - outliers
-        - doubtful
-        - notes
-        - grade
-        - classifier
-        - classes
-        - threshold
-        - expected
-        - changes
-        - replays
-        - draft
-        - reviewShare
-        - lineParts
-        - inReview
     LimitOutlier:
       type: object
       properties:
@@ -14993,19 +14056,6 @@ components:
             $ref: '#/components/schemas/Account'
       required:
         - accounts
-    ListActivationsResponse:
-      type: object
-      properties:
-        activations:
-          type: array
-          items:
-            $ref: '#/components/schemas/Activation'
-        nextPageToken:
-          type: string
-          description: Empty on the last page.
-      required:
-        - activations
-        - nextPageToken
     ListActivityResponse:
       type: object
       properties:
@@ -15832,6 +14882,11 @@ components:
           items:
             type: string
           description: The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first.
+        added:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: Who added the version, when and why. Absent if the plant has not accepted the version's folder.
+          nullable: true
       description: One version of a model.
       required:
         - ref
@@ -15845,6 +14900,7 @@ components:
         - state
         - message
         - devices
+        - added
     ModelInput:
       type: object
       properties:
@@ -15972,6 +15028,33 @@ components:
       required:
         - id
         - kind
+    NewProduct:
+      type: object
+      properties:
+        align:
+          type: string
+          description: 'How the part is located: rigid, silhouette, none, or auto, which is the default.'
+        anyAngle:
+          type: boolean
+          description: Accept a located part at any angle, even if all good parts point the same way.
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The only area that is inspected. No part is then located.
+        ignore:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Up to 32 areas that are not inspected.
+        outline:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: Points around the parts. Nothing outside their convex hull is inspected.
+        acceptHidden:
+          type: boolean
+          description: Save the draft although `ignore` and `outline` hide more than half of what the images show.
+      description: Says what the model of a new product sees. All positions are in px of the images.
     NodeActivity:
       type: object
       properties:
@@ -16082,6 +15165,8 @@ components:
         - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
         - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+        - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
+        - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -16101,6 +15186,8 @@ components:
         - OBJECTION_CAUSE_UNTRIED_SETTINGS
         - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
         - OBJECTION_CAUSE_CHANGES_CLASSES
+        - OBJECTION_CAUSE_OTHER_PREPROCESSING
+        - OBJECTION_CAUSE_MISLABELLED
       type: string
     Optics:
       type: object
@@ -16774,19 +15861,6 @@ components:
           type: integer
           description: The number of images on which the active version was trained.
           format: int32
-        newDecisions:
-          allOf:
-            - $ref: '#/components/schemas/FrameCounts'
-          description: Counts the reviewed frames that have not yet been used to train or evaluate the model.
-        retracted:
-          type: integer
-          description: The number of training images whose label an operator has since withdrawn or contradicted.
-          format: int32
-        proposal:
-          allOf:
-            - $ref: '#/components/schemas/LearningReport'
-          description: The report on a retrained version that is waiting to be activated, if there is one.
-          nullable: true
         lineRates:
           type: array
           items:
@@ -16801,9 +15875,6 @@ components:
         - model
         - recipes
         - images
-        - newDecisions
-        - retracted
-        - proposal
         - lineRates
         - heldOut
     ProductSelection:
@@ -18588,75 +17659,6 @@ components:
         - ROLE_DUPLICATE
         - ROLE_REJUDGE
       type: string
-    RollbackModelRequest:
-      type: object
-      properties:
-        by:
-          type: string
-          description: The requester's name, for the audit log.
-        reason:
-          type: string
-          description: For the audit log.
-        base:
-          type: integer
-          description: The Activation.revision to undo. With 0, the current activation is undone.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-    RollbackModelResponse:
-      type: object
-      properties:
-        activation:
-          $ref: '#/components/schemas/Activation'
-        changed:
-          type: boolean
-          description: False if the model had already been rolled back. The `activation` field then describes that earlier rollback.
-      required:
-        - activation
-        - changed
-    RollbackRecipeRequest:
-      type: object
-      properties:
-        base:
-          type: integer
-          description: The number of the active revision. Required.
-          format: int32
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        reason:
-          type: string
-          description: Required.
-        to:
-          type: integer
-          description: The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just rolled back.
-          format: int32
-        override:
-          type: boolean
-          description: Make the change even if it fails the release checks (see DraftService). A reason is then required.
-      required:
-        - base
-        - reason
-      example:
-        base: 8
-        to: 6
-        by: eve
-        reason: ECO-113
-    RollbackRecipeResponse:
-      type: object
-      properties:
-        revision:
-          allOf:
-            - $ref: '#/components/schemas/Revision'
-          description: The active revision.
-          nullable: true
-        changed:
-          type: boolean
-          description: False if the active revision already had this content.
-      required:
-        - revision
-        - changed
     RollbackSettingsRequest:
       type: object
       properties:
@@ -18731,24 +17733,6 @@ components:
         - runs
         - mean
         - p99
-    SampleLabel:
-      type: object
-      properties:
-        image:
-          type: integer
-          description: The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
-          format: int32
-        defective:
-          type: boolean
-        boxes:
-          type: array
-          items:
-            $ref: '#/components/schemas/Box'
-          description: Boxes around the defects, in px of the image. For a result, the default is the boxes that operators confirmed.
-        serial:
-          type: string
-          description: The serial of the part that an uploaded image shows. Cross-validation treats images with the same serial as one part.
-      description: A user's label for a training image. An image without a label is treated as a good part.
     SaveDraftRequest:
       type: object
       properties:
@@ -18943,7 +17927,7 @@ components:
           format: int32
         image:
           type: integer
-          description: The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
+          description: The image's index in TeachCollectionResponse.items.
           format: int32
         defective:
           type: boolean
@@ -18953,7 +17937,7 @@ components:
         guess:
           allOf:
             - $ref: '#/components/schemas/Box'
-          description: For a bad part, where the model sees the defect, in px of the request's image.
+          description: For a bad part, where the model sees the defect, in px of the image.
           nullable: true
         guessOnBackground:
           type: boolean
@@ -20139,141 +19123,103 @@ components:
       properties:
         draft:
           type: string
-          description: The id of a draft to build on. The new draft replaces that draft. Empty means the active version.
+          description: The id of a draft to build on. The new draft replaces that draft.
+        edited:
+          allOf:
+            - $ref: '#/components/schemas/EditedRecipe'
+          description: A recipe that is not saved. Its models need not exist yet.
+        newProduct:
+          allOf:
+            - $ref: '#/components/schemas/NewProduct'
+          description: Makes the node write the first recipe of a new product. No recipe or model may have the product's name yet.
         tool:
           type: string
-          description: The tool whose model is taught. It may be empty if the recipe has only one taught model.
+          description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard or fine. Defaults to the active version's grade.
+          description: standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them.
+        size:
+          type: integer
+          description: The side of the model's input in px.
+          format: int32
+        cycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The time from one part to the next, within which the node chooses grade and size. The default is one second.
+          example: 1.5s
+        reviewShare:
+          type: number
+          description: The fraction of the good parts that may go to review. It is written into the draft's recipe.
+          format: double
         ignoreColour:
           type: boolean
           description: Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them.
         job:
           type: string
-          description: An idempotency key, as in TeachToolRequest.
+          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version.
         wholeCrop:
           type: boolean
-          description: 'For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`.'
+          description: For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An edited recipe is taken as it is written.
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the only images to teach from. By default, all images whose use is teaching are candidates.
+        dryRun:
+          type: boolean
+          description: Only check the images for problems, and guess where the defects are. Nothing is saved.
+        noDraft:
+          type: boolean
+          description: Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`.
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
+        decisions:
+          type: boolean
+          description: 'Also teach from the operators'' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case.'
+        acceptOutliers:
+          type: boolean
+          description: Save the draft although the response has `outliers`.
+      description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
       properties:
         draft:
           type: string
-          description: The id of the draft with the new version and its thresholds.
-        taught:
-          allOf:
-            - $ref: '#/components/schemas/TeachToolResponse'
-          description: The new version and its report. The notes name the images that were left out.
-      required:
-        - draft
-        - taught
-    TeachToolForm:
-      type: object
-      properties:
-        request:
-          $ref: '#/components/schemas/TeachToolRequest'
-        template:
-          type: array
-          items:
-            type: string
-            format: byte
-          description: New templates, as files named KEY.png or KEY.jpg.
-        image:
-          type: array
-          items:
-            type: string
-            format: byte
-          description: JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample.
-    TeachToolRequest:
-      type: object
-      properties:
-        edited:
-          $ref: '#/components/schemas/EditedRecipe'
-        tool:
-          type: string
-          description: The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it empty for a recipe without tools.
-        results:
-          type: array
-          items:
-            type: string
-          description: The ids of recorded results whose images are used for training, in addition to the uploaded images.
-        view:
-          type: string
-          description: The side of the part that the uploaded images show, as a camera would name it.
-        reference:
-          type: string
-        grade:
-          type: string
-          description: 'The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically.'
-        ignoreColour:
-          type: boolean
-          description: Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them.
-        by:
-          type: string
-          description: The requester's name. If the caller has a credential, the credential's name is used instead.
-        labels:
-          type: array
-          items:
-            $ref: '#/components/schemas/SampleLabel'
-          description: Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad part's unmarked regions are not used for training.
-        cycleTime:
-          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
-          type: string
-          description: 'The time from one part to the next. Absent: one second is assumed.'
-          example: 1.5s
-        size:
-          type: integer
-          description: The side of the model's input in px.
-          format: int32
-        dryRun:
-          type: boolean
-          description: Only check the images for problems, and guess where the defects are. No model is saved.
-        job:
-          type: string
-          description: An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings.
-        addToTestSet:
-          type: boolean
-          description: Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set.
-        fromCollection:
-          type: boolean
-          description: Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
-        classes:
-          type: array
-          items:
-            $ref: '#/components/schemas/ImageClasses'
-          description: For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
-    TeachToolResponse:
-      type: object
-      properties:
+          description: The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first.
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
-          description: The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save.
+          description: The new model version, which is not active yet. It is absent after a dry run.
           nullable: true
-        crops:
+        yaml:
+          type: string
+          description: The text of the recipe that belongs to the new version.
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the chosen images. ScreenedImage.image and TeachingReport.inspected_image are indices into this list.
+        images:
           type: array
           items:
             $ref: '#/components/schemas/ScreenedImage'
-          description: The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap.
+          description: The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier.
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run.
+          description: Absent after a dry run. For a classifier, it has only the speed and `fallback`.
           nullable: true
         notes:
           type: array
           items:
             type: string
-          description: About images that were left out or could not be added to the test set.
+          description: What a person should know, such as the images that were left out.
         changes:
           type: array
           items:
             $ref: '#/components/schemas/RuleChange'
-          description: The thresholds that the recipe needs with the new version, because each version scores on its own scale.
+          description: The changes of thresholds in `yaml`, which are needed because each version scores on its own scale.
         rejectNotes:
           type: array
           items:
@@ -20282,14 +19228,32 @@ components:
         classes:
           allOf:
             - $ref: '#/components/schemas/ClassReport'
-          description: The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
+          description: The cross-validation of a classifier.
+        hiddenShare:
+          type: number
+          description: The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
+          format: double
+        comparison:
+          allOf:
+            - $ref: '#/components/schemas/TeachingComparison'
+          description: Absent unless the new version would replace the active version of a surface model.
+        outliers:
+          type: array
+          items:
+            type: string
+          description: The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again.
       required:
+        - draft
         - model
-        - crops
+        - yaml
+        - items
+        - images
         - report
         - notes
         - changes
         - rejectNotes
+        - hiddenShare
+        - outliers
     TeachingCandidate:
       type: object
       properties:
@@ -20325,6 +19289,57 @@ components:
         - tooSlow
         - auroc
         - chosen
+    TeachingComparison:
+      type: object
+      properties:
+        activeVersion:
+          type: string
+        newGood:
+          type: integer
+          description: The number of good training images whose parts the active version has not learned. The candidate is scored on them by cross-validation, so they are new to both versions.
+          format: int32
+        newBad:
+          type: integer
+          description: The same for bad images.
+          format: int32
+        active:
+          $ref: '#/components/schemas/VersionScore'
+        candidate:
+          $ref: '#/components/schemas/VersionScore'
+        missedHeldOut:
+          type: array
+          items:
+            type: string
+          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects.
+        lost:
+          type: array
+          items:
+            type: string
+          description: The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft.
+        reviewShare:
+          type: number
+          description: The fraction of good parts that this model may send to review, from 0 to 1.
+          format: double
+        lineParts:
+          type: integer
+          description: The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The ordinary good training images were then used instead.
+          format: int32
+        inReview:
+          type: integer
+          description: The number of frames that had passed, but now await review because the candidate flags them.
+          format: int32
+      description: Compares a newly taught version, the candidate, with the active version of its model.
+      required:
+        - activeVersion
+        - newGood
+        - newBad
+        - active
+        - candidate
+        - missedHeldOut
+        - lost
+        - reviewShare
+        - lineParts
+        - inReview
     TeachingReport:
       type: object
       properties:
@@ -20368,9 +19383,9 @@ components:
           type: string
           description: The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
           example: 1.5s
-        classifier:
+        defectHead:
           type: boolean
-          description: True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to identify the defective regions.
+          description: True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve only to identify the defective regions.
         pixelSize:
           type: number
           description: The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger factor.
@@ -20397,7 +19412,7 @@ components:
           description: Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed.
         align:
           type: string
-          description: 'How a new product''s parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`.'
+          description: 'How a new product''s parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with the `align` none.'
         inspected:
           type: array
           items:
@@ -20405,7 +19420,7 @@ components:
           description: The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image.
         inspectedImage:
           type: integer
-          description: The index of that image in the request.
+          description: The index of that image in TeachCollectionResponse.items.
           format: int32
         backgroundPainted:
           type: boolean
@@ -20426,7 +19441,7 @@ components:
         - partsPerSecond
         - fallback
         - budget
-        - classifier
+        - defectHead
         - pixelSize
         - pixelSizeMm
         - inputImage
@@ -20530,6 +19545,9 @@ components:
             type: string
             format: byte
           description: Images without a label, which count for nothing until they get one. Send them without `good` and `defect`.
+        serial:
+          type: string
+          description: The serial of the part that all these images show.
     TestIoModuleRequest:
       type: object
       properties:
@@ -21291,33 +20309,24 @@ components:
       properties:
         falseCalls:
           type: integer
-          description: How many good frames this version flags, out of the report's held_out.good.
+          description: How many of the new good images the version flags.
           format: int32
         missed:
           type: integer
-          description: How many of the frames in held_out.defective this version misses.
-          format: int32
-        found:
-          type: integer
-          description: How many known defective frames this version flags, out of the report's `confirmed`.
-          format: int32
-        passedCalled:
-          type: integer
-          description: How many previously passed frames this version flags, out of the report's `passed`.
+          description: How many of the new bad images the version misses.
           format: int32
         callRate:
           type: number
-          description: The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are left out.
+          description: The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
           format: double
         parts:
           type: integer
           description: The number of parts on which call_rate was measured, or 0 if the rate is unknown.
           format: int32
+      description: One version's results in a TeachingComparison.
       required:
         - falseCalls
         - missed
-        - found
-        - passedCalled
         - callRate
         - parts
     WaitTime:

@@ -150,24 +150,17 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 // auditedRoutes maps each audit action to the routes that record it. gRPC methods are listed by their short name.
 var auditedRoutes = map[string][]string{
 	"recipe.change": {
-		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds", "POST /v1/products",
+		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds",
 	},
-	"recipe.rollback": {"RollbackRecipe", "RestoreRelease"},
+	"recipe.rollback": {"RestoreRelease"},
 	"recipe.retire":   {"RetireRecipe"},
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
 		"PushModel",
-		"Learn",
-		"LearnFromFiles",
 		"TeachCollection",
-		"POST /v1/recipes/teach",
+		"POST /v1/collections/{recipe}/teach",
 		"PUT /v1/models/{name}/versions/{version}",
 	},
-	"model.activate": {
-		"ActivateModel",
-		"ActivateProposal",
-	},
-	"model.rollback":    {"RollbackModel"},
 	"model.remove":      {"RemoveModel"},
 	"settings.rollback": {"RollbackSettings"},
 	"settings.change": {

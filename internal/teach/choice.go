@@ -3,7 +3,6 @@ package teach
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -65,22 +64,6 @@ func (c Choice) PartsPerSecond() float64 {
 	return 1 / c.PartTime.Seconds()
 }
 
-// Note tells the user why training fell back to grade "standard", and how to get the more accurate grade "fine". It
-// returns "" if there was no fallback.
-func (c Choice) Note() string {
-	const cost = "On some products, standard misses twice as many defects or more."
-	switch c.Fallback {
-	case NoBackbone:
-		return "The model has grade standard, because the backbone of grade fine is missing.\n" + cost + "\n" + FineHint
-	case TooSlow:
-		need := c.Candidates[0].PartTime.Round(time.Millisecond)
-		return fmt.Sprintf("The model has grade standard, because fine takes %s for a part: over half of the cycle.\n"+
-			"%s\nTo get fine, state a cycle time above %s. If the node is faster than this machine, state the grade.",
-			need, cost, 2*need)
-	}
-	return ""
-}
-
 // setting is a model type (grade) together with the side length of the model's input, in pixels.
 type setting struct {
 	grade taught.Grade
@@ -113,7 +96,7 @@ func (r Request) settings() (all []setting) {
 	return all
 }
 
-func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 && r.BaseDecode == "" }
+func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 }
 
 // search finds the best model type and input size for a request. Its steps are function fields, so that tests can fake
 // the timings.

@@ -10,8 +10,6 @@ import (
 	"image/png"
 	"iter"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -90,14 +88,27 @@ func TestTrainExcludesADefectiveImage(t *testing.T) {
 	if !strings.Contains(string(m.Manifest), "from 14 good images") {
 		t.Errorf("the manifest does not say that 14 images were learned from:\n%s", m.Manifest)
 	}
-	for i := range inputImages[:14] {
-		seen := m.Images[i].Resized
-		inputImages[i] = asPNG(t, inputImages[i].Name, seen)
-		inputImages[i].FromBase = true
+	inputImages[14].Added = true
+	if p := train(t, inputImages).Images[14]; p.Excluded || !p.KeptOutlier {
+		t.Errorf("an image that an operator has judged good: excluded %t, reported %t", p.Excluded, p.KeptOutlier)
 	}
-	req := Request{Good: readable(inputImages), BaseDecode: m.Decode}
-	if m = must(Train(t.Context(), Config{}, req, slog.New(slog.DiscardHandler))); m.Images[14].Excluded {
-		t.Error("an image that a person added to a version is not remembered")
+}
+
+func TestManyFalseCallsDoNotMakeOutliersOfTheOrdinaryImages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	const ordinary = 6
+	good := covers(t, ordinary)
+	for i := range 4 * ordinary {
+		im := cover(t, 50+i, parts.MissingPlate)
+		im.Added = true
+		good = append(good, im)
+	}
+	for _, p := range must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true})).Images {
+		if p.Excluded {
+			t.Errorf("%s is excluded", p.Name)
+		}
 	}
 }
 
@@ -132,30 +143,6 @@ func TestTrainReportsSkippedImages(t *testing.T) {
 		_, err := Train(t.Context(), Config{}, Request{Good: readable(inputImages)}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
 			t.Errorf("%s: %v, want to be told how many are needed", name, err)
-		}
-	}
-}
-
-func TestCheckRecipe(t *testing.T) {
-	m := Model{Frames: []inspection.Size{{Width: 640, Height: 480}}}
-	for text, want := range map[string]string{
-		"model: a":                            "",
-		"model: a\nimage: {size: [640, 480]}": "",
-		"model: a\nimage: {size: any}":        "",
-		"model: b":                            "names the model b",
-		"model: a@1":                          "names version 1",
-		"model: a\nimage: {size: [320, 240]}": "320 x 240 px, but a good image has 640 x 480 px",
-		"model: a\nmodels: 3":                 "models",
-	} {
-		file := filepath.Join(t.TempDir(), "a.yaml")
-		err := os.WriteFile(file, []byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
-			0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = m.CheckRecipe(file, "a")
-		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode, notJudged } from './support/node.ts'
 import { startPostgres } from './support/postgres.ts'
-import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { unbrokenShift } from './support/shift.ts'
 
@@ -20,7 +19,8 @@ regions:
   - {name: face, tool: surface, box: [112, 72, 208, 168]}
 tools:
   outer:
-    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2}
+    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2,
+            caliper: {pick: strongest}, grey_outside: [0, 255]}
   surface: {model: disc-surface, classes: {anomaly: {review_at: 0.99}}}
 `
 
@@ -82,8 +82,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     const good = await draw('good', { count: 5 })
     mkdirSync(node.path('recipes'))
     writeFileSync(node.path('recipes/disc.yaml'), recipe)
-    const teach = ['teach', '--recipe=recipes/disc.yaml', '--size=128', ...good]
-    await new Program('assayd', teach, node.dir).output()
+    await node.addTaughtFiles('disc', ['--recipe=recipes/disc.yaml', '--size=128', ...good])
     await node.start()
     await node.waitUntilReady()
     await node.stream(good, flags)

@@ -2062,6 +2062,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/{recipe}/thresholds": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Save thresholds
+         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+         */
+        post: operations["saveThresholds"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes": {
         parameters: {
             query?: never;
@@ -2106,26 +2126,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/revisions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List recipe revisions
-         * @description Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns NOT_FOUND for an unknown name.
-         */
-        get: operations["listRecipeRevisions"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/revisions": {
         parameters: {
             query?: never;
@@ -2146,26 +2146,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback recipe
-         * @description Restores a recipe's earlier content, by saving it as a new revision.
-         */
-        post: operations["rollbackRecipe"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{name}/retire": {
         parameters: {
             query?: never;
@@ -2177,49 +2157,9 @@ export interface paths {
         put?: never;
         /**
          * Retire recipe
-         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
          */
         post: operations["retireRecipe"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/recipes/{recipe}/scores": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get scores
-         * @description Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-         */
-        get: operations["getScores"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/recipes/{recipe}/thresholds": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Save thresholds
-         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-         */
-        post: operations["saveThresholds"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2354,46 +2294,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/models/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate model
-         * @description Makes a model version the active one. Recipes use the active version unless they specify @version. First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame. On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-         */
-        post: operations["activateModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/models/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback model
-         * @description Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten seconds to prepare, but cannot prevent the rollback.
-         */
-        post: operations["rollbackModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/models/{name}/versions/{version}/remove": {
         parameters: {
             query?: never;
@@ -2408,26 +2308,6 @@ export interface paths {
          * @description Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging frames, or bundled with Assay.
          */
         post: operations["removeModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/activations": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List activations
-         * @description Returns a page of the history of model activations, newest first.
-         */
-        get: operations["listActivations"];
-        put?: never;
-        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2574,26 +2454,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/teach": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Teach tool
-         * @description Trains the model for one of a recipe's tools, from 3 to 200 images of good and bad parts. The new model version is stored, but not activated.
-         */
-        post: operations["teachTool"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/templates/{sha256}": {
         parameters: {
             query?: never;
@@ -2709,7 +2569,7 @@ export interface paths {
         put?: never;
         /**
          * Release draft
-         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame. Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and PERMISSION_DENIED if the requested override needs an admin.
          */
         post: operations["releaseDraft"];
         delete?: never;
@@ -2978,26 +2838,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/archive/preview": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Preview product export
-         * @description Says whether a product's images would fit into its file.
-         */
-        get: operations["previewProductExport"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -3011,51 +2851,7 @@ export interface paths {
          */
         get: operations["listProducts"];
         put?: never;
-        /**
-         * Create product
-         * @description Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
-         */
-        post: operations["createProduct"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/learn": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Learn
-         * @description Retrains a model, and compares the new version with the active one on stored images. Depending on the LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds to minutes. Cancelling it leaves nothing behind.
-         */
-        post: operations["learn"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate proposal
-         * @description Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out of date.
-         */
-        post: operations["activateProposal"];
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3122,26 +2918,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/sample/{kind}/{number}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get sample
-         * @description Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
-         */
-        get: operations["getSample"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/collections/{recipe}": {
         parameters: {
             query?: never;
@@ -3191,7 +2967,7 @@ export interface paths {
         };
         /**
          * Get collection scores
-         * @description Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+         * @description Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds based on them. A part that is in both is listed once.
          */
         get: operations["getCollectionScores"];
         put?: never;
@@ -3216,26 +2992,6 @@ export interface paths {
         get: operations["tryCollectionImage"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/collections/{recipe}/teach": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Teach collection
-         * @description Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that would activate the new version. ProductService reports the progress, and can stop the job.
-         */
-        post: operations["teachCollection"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3276,6 +3032,66 @@ export interface paths {
          * @description Adds the recipe's next production frames to the collection as whole images, or adds recorded results. An image has no label until an engineer confirms it with UpdateTestItems, or an operator decides on its result.
          */
         post: operations["collectImages"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/archive/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Preview product export
+         * @description Says whether a product's images would fit into its file.
+         */
+        get: operations["previewProductExport"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/teach": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Teach collection
+         * @description Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new version. A JSON body is limited to 4 MiB, so send the larger templates of an edited recipe in a multipart form.
+         */
+        post: operations["teachCollection"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sample/{kind}/{number}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get sample
+         * @description Returns a synthetic JPEG image of a pump cover, so that you can try Assay without images of your own. Nothing is recorded.
+         */
+        get: operations["getSample"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3740,82 +3556,6 @@ export interface components {
             /** @description The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted. */
             alarms: components["schemas"]["Alarm"][];
         };
-        /**
-         * @example {
-         *       "version": "1",
-         *       "by": "eve",
-         *       "reason": "ECO-112"
-         *     }
-         */
-        ActivateModelRequest: {
-            version: string;
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the current revision is used.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the version was already active. The `activation` field then describes the earlier activation. */
-            changed: boolean;
-        };
-        ActivateProposalRequest: {
-            version: string;
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description Added to the recorded reason. */
-            reason?: string;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateProposalResponse: {
-            activation: components["schemas"]["Activation"];
-        };
-        /** @description One entry of a model's history. */
-        Activation: {
-            name: string;
-            action: components["schemas"]["ActivationAction"];
-            /** @description The previously active version, or empty if there was none. For a removal, this is the removed version. */
-            from: string;
-            /** @description The version that was activated or added, if any. */
-            to: string;
-            /** @description The digest of the version that was activated or added. */
-            digest: string;
-            /** Format: date-time */
-            time: string | null;
-            /** @description The requester's name. */
-            by: string;
-            /** @description The requester's network address. */
-            peer: string;
-            reason: string;
-            /**
-             * Format: int32
-             * @description The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-             */
-            revision: number;
-            /** @description Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready. */
-            warning: string;
-            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
-            nodesBehind: components["schemas"]["Problem"] | null;
-            /** @description The recipes that were changed in the same step, for example to set the thresholds for a retrained model. */
-            recipes: string[];
-        };
-        /**
-         * @description The kind of event in a model's history.
-         *
-         *     - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
-         *     - `ACTIVATION_ACTION_ADD`: A version was added, without being activated.
-         *     - `ACTIVATION_ACTION_REMOVE`: A version was removed.
-         * @enum {string}
-         */
-        ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
         /** @description The work of one node during about one second. */
         ActivityInterval: {
             /** Format: date-time */
@@ -4806,13 +4546,8 @@ export interface components {
         };
         /** @description One region of an image from which a classifier was taught. */
         ClassExample: {
-            /** @description The id of the image in the collection. It is empty for an image that came with the request. */
+            /** @description The id of the image in the collection. */
             item: string;
-            /**
-             * Format: int32
-             * @description The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-             */
-            image: number;
             region: string;
             /** @description The name of the class that an engineer gave. */
             label: string;
@@ -5024,6 +4759,16 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
+            /**
+             * Format: int32
+             * @description The number of good images that operators have decided, that have no use, and that the version has not learned.
+             */
+            goodDecisions: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            badDecisions: number;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -5219,78 +4964,6 @@ export interface components {
             plaintext: boolean;
             /** @description The text of a credential file for `assay --as FILE`. It combines the other fields, including the key, so keep it secret. */
             credentialFile: string;
-        };
-        /** @description A multipart form. */
-        CreateProductForm: {
-            /** @description The name of the new model and its recipe. */
-            name: string;
-            /** @description Image files. */
-            image?: string[];
-            /** @description The ids of recorded results whose images are also used for training. */
-            result?: string[];
-            /** @description Regions to ignore: left,top,right,bottom in px of the frame. */
-            ignore?: string[];
-            /** @description The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically. */
-            grade?: string;
-            /**
-             * Format: int32
-             * @description The side of the model's input in px.
-             */
-            size?: number;
-            /** @description The line and station to which the new recipe is assigned. */
-            line?: string;
-            station?: string;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Only check the images for problems, and guess where the defects are. This is quick, and always uses the standard model type. */
-            dry_run?: boolean;
-            /** @description Teach despite warnings about images, which otherwise cause status 409. */
-            accept_warnings?: boolean;
-            /** @description Teach even if the ignored regions hide more than half of the image, which otherwise causes status 409. */
-            accept_hidden?: boolean;
-            /** @description Do not compare colours, so that the light may change its colour. A part of the wrong colour may then pass. */
-            ignore_colour?: boolean;
-            /** @description The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`. */
-            label?: string[];
-            /** @description The time from one part to the next, such as 2.5s. Without it, one second is assumed. */
-            cycle_time?: string;
-            /**
-             * Format: double
-             * @description The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1, or 0.05 from 150 parts on.
-             */
-            review_share?: number;
-            /** @description Teach and report, but save nothing. To save that model, repeat the request without this field. */
-            evaluate?: boolean;
-            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings. */
-            job?: string;
-            /** @description The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected. */
-            outline?: string[];
-            /** @description How the parts are located and cut out: rigid, silhouette, none for the whole image, or auto. Default: auto. */
-            align?: string;
-            /** @description Let the model see the whole crop around a silhouette, instead of painting the background over. */
-            whole_crop?: boolean;
-            /** @description Accept a located part at any angle, even if all good parts point the same way. */
-            any_angle?: boolean;
-            /** @description Inspect only this box of each image, as left,top,right,bottom in whole px. It is for parts that cannot be located. */
-            box?: string;
-        };
-        /** @description The response of POST /v1/products. The request is a multipart form. */
-        CreateProductResponse: {
-            /** @description The new model. Absent if the request set dry_run or evaluate, because nothing is saved then. */
-            model: components["schemas"]["ModelRef"] | null;
-            /** @description The recipe's YAML. */
-            recipe: string;
-            /** @description The result of checking each training image. Uploaded files come first, followed by recorded frames, each in the request's order. */
-            images: components["schemas"]["ScreenedImage"][];
-            /** @description Remaining steps for the user. */
-            notes: string[];
-            /**
-             * Format: double
-             * @description The fraction of the image that is excluded from inspection, from 0 to 1, if that is more than half. The user must then confirm it with accept_hidden. For smaller fractions the value is 0.
-             */
-            hiddenShare: number;
-            /** @description Absent after a dry run. */
-            report: components["schemas"]["TeachingReport"] | null;
         };
         CreateStationRequest: {
             /** @description Both are required. */
@@ -5715,12 +5388,6 @@ export interface components {
             /** @description True if another program is using the camera. */
             busy: boolean;
         };
-        FrameCounts: {
-            /** Format: int32 */
-            good: number;
-            /** Format: int32 */
-            defective: number;
-        };
         /** @description The frame's metadata. */
         FrameInfo: {
             view: string;
@@ -6115,13 +5782,6 @@ export interface components {
             /** @description The logout URL for a single sign-on user. Omitted if none is configured. */
             logoutUrl?: string;
         };
-        /** @description The classes of one training image. */
-        ImageClasses: {
-            /** @description The number of each region's class, by the region's name. A region without an entry is not taught. */
-            regions?: {
-                [key: string]: number;
-            };
-        };
         /**
          * @description How image bytes are encoded.
          *
@@ -6149,19 +5809,6 @@ export interface components {
             xxh128: string;
             /** @description The node that stores the image file. Empty unless nodes share a database. */
             node: string;
-        };
-        /** @description A labelled image for a person to look at. */
-        ImageLabel: {
-            /** @description The result's id; empty for a file. */
-            result: string;
-            /** @description The name of the file, or of the training image in the active version. */
-            name: string;
-            defective: boolean;
-            /**
-             * Format: double
-             * @description The retrained model's anomaly score for the image, from 0 to 1.
-             */
-            score: number;
         };
         /**
          * @description The storage state of an image.
@@ -6525,110 +6172,6 @@ export interface components {
             /** @description The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text. */
             refusal?: components["schemas"]["Problem"];
         };
-        LearnRequest: {
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description standard or fine. Defaults to the active version's grade. */
-            grade?: string;
-        };
-        LearnResponse: {
-            report: components["schemas"]["LearningReport"];
-        };
-        /**
-         * @description How a retrained model version compares with the active one. The new version is proposed for activation if the outcome is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-         *
-         *     - `LEARNING_OUTCOME_CORRECTED`: Accuracy has not improved, but mislabelled training images were removed.
-         *     - `LEARNING_OUTCOME_LOSES_DEFECTS`: The new version misses defects that the active version finds.
-         *     - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
-         *     - `LEARNING_OUTCOME_TRADE_OFF`: The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-         *     - `LEARNING_OUTCOME_EXTENDED`: Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-         *     - `LEARNING_OUTCOME_RECALIBRATED`: Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-         *     - `LEARNING_OUTCOME_AWAITS_REVIEW`: The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-         * @enum {string}
-         */
-        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED" | "LEARNING_OUTCOME_RECALIBRATED" | "LEARNING_OUTCOME_AWAITS_REVIEW";
-        LearningReport: {
-            outcome: components["schemas"]["LearningOutcome"];
-            /** @description The version that was active. */
-            base: string;
-            /** @description The new model version. Empty if that version was discarded. */
-            version: string;
-            /** @description The operators whose decisions supplied new training labels. */
-            operators: string[];
-            /** @description Frames added to the training images. */
-            added: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description Training images removed because their decision was withdrawn or contradicted.
-             */
-            retracted: number;
-            /**
-             * Format: int32
-             * @description The number of frames that were left out because operators' decisions on their part conflict.
-             */
-            disputed: number;
-            /**
-             * Format: int32
-             * @description Frames not used because the image is gone, or no model could judge it.
-             */
-            unusable: number;
-            /** @description Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts, and the new version is tested on them by cross-validation. */
-            heldOut: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of known defective frames on which both versions were tested.
-             */
-            confirmed: number;
-            /**
-             * Format: int32
-             * @description The number of sampled production frames that passed and were never reviewed.
-             */
-            passed: number;
-            active: components["schemas"]["VersionScore"];
-            candidate: components["schemas"]["VersionScore"];
-            /** @description The defective images that the active version detects but the new version misses. */
-            lost: components["schemas"]["ImageLabel"][];
-            /** @description Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass. */
-            outliers: components["schemas"]["ImageLabel"][];
-            /** @description The images that the new version considers mislabelled, the most doubtful first. */
-            doubtful: components["schemas"]["ImageLabel"][];
-            /** @description Notes about files that were not learned or that the recipe does not accept. */
-            notes: string[];
-            /** @description standard or fine. */
-            grade: string;
-            /** @description True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with good examples. */
-            classifier: boolean;
-            /** @description The defect classes that the new version can tell apart. */
-            classes: string[];
-            /**
-             * Format: double
-             * @description The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score is now 0.5.
-             */
-            threshold: number;
-            /** @description The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only defects that were found without a model's help. Absent if no version was trained. */
-            expected: components["schemas"]["ErrorRates"] | null;
-            /** @description The threshold changes that will be made to recipes when the new version is activated. */
-            changes: components["schemas"]["RuleChange"][];
-            /** @description The ids of the test runs that compared the two versions on stored images. */
-            replays: string[];
-            /** @description The id of the pending change (draft) that activates the new version. Empty if that version was discarded. */
-            draft: string;
-            /**
-             * Format: double
-             * @description The fraction of good parts that this model may send to review, from 0 to 1.
-             */
-            reviewShare: number;
-            /**
-             * Format: int32
-             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The original training images were then used instead.
-             */
-            lineParts: number;
-            /**
-             * Format: int32
-             * @description The number of frames that had passed, but now await review because the new version flags them.
-             */
-            inReview: number;
-        };
         /** @description A reading that lies far from those of the other good images. */
         LimitOutlier: {
             /**
@@ -6698,11 +6241,6 @@ export interface components {
         };
         ListAccountsResponse: {
             accounts: components["schemas"]["Account"][];
-        };
-        ListActivationsResponse: {
-            activations: components["schemas"]["Activation"][];
-            /** @description Empty on the last page. */
-            nextPageToken: string;
         };
         ListActivityResponse: {
             /** @description The answering node first, then the other running nodes. */
@@ -7076,6 +6614,8 @@ export interface components {
             message: string;
             /** @description The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first. */
             devices: string[];
+            /** @description Who added the version, when and why. Absent if the plant has not accepted the version's folder. */
+            added: components["schemas"]["Revision"] | null;
         };
         /** @description One input tensor of a model. */
         ModelInput: {
@@ -7155,6 +6695,21 @@ export interface components {
              */
             revision?: string;
         };
+        /** @description Says what the model of a new product sees. All positions are in px of the images. */
+        NewProduct: {
+            /** @description How the part is located: rigid, silhouette, none, or auto, which is the default. */
+            align?: string;
+            /** @description Accept a located part at any angle, even if all good parts point the same way. */
+            anyAngle?: boolean;
+            /** @description The only area that is inspected. No part is then located. */
+            box?: components["schemas"]["Box"];
+            /** @description Up to 32 areas that are not inspected. */
+            ignore?: components["schemas"]["Box"][];
+            /** @description Points around the parts. Nothing outside their convex hull is inspected. */
+            outline?: components["schemas"]["Point"][];
+            /** @description Save the draft although `ignore` and `outline` hide more than half of what the images show. */
+            acceptHidden?: boolean;
+        };
         /** @description The recent work of one node. */
         NodeActivity: {
             name: string;
@@ -7217,9 +6772,11 @@ export interface components {
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+         *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
+         *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -7614,15 +7171,6 @@ export interface components {
              * @description The number of images on which the active version was trained.
              */
             images: number;
-            /** @description Counts the reviewed frames that have not yet been used to train or evaluate the model. */
-            newDecisions: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of training images whose label an operator has since withdrawn or contradicted.
-             */
-            retracted: number;
-            /** @description The report on a retrained version that is waiting to be activated, if there is one. */
-            proposal: components["schemas"]["LearningReport"] | null;
             /** @description The error rates in production, for each recipe. They are set only for the product named in the request's rates_of. */
             lineRates: components["schemas"]["LineRates"][];
             /** @description The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version 0.1.0. */
@@ -8594,56 +8142,6 @@ export interface components {
          * @enum {string}
          */
         Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
-        RollbackModelRequest: {
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision to undo. With 0, the current activation is undone.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the model had already been rolled back. The `activation` field then describes that earlier rollback. */
-            changed: boolean;
-        };
-        /**
-         * @example {
-         *       "base": 8,
-         *       "to": 6,
-         *       "by": "eve",
-         *       "reason": "ECO-113"
-         *     }
-         */
-        RollbackRecipeRequest: {
-            /**
-             * Format: int32
-             * @description The number of the active revision. Required.
-             */
-            base: number;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Required. */
-            reason: string;
-            /**
-             * Format: int32
-             * @description The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just rolled back.
-             */
-            to?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackRecipeResponse: {
-            /** @description The active revision. */
-            revision: components["schemas"]["Revision"] | null;
-            /** @description False if the active revision already had this content. */
-            changed: boolean;
-        };
         RollbackSettingsRequest: {
             section?: string;
             /**
@@ -8687,19 +8185,6 @@ export interface components {
              * @example 1.5s
              */
             p99: string | null;
-        };
-        /** @description A user's label for a training image. An image without a label is treated as a good part. */
-        SampleLabel: {
-            /**
-             * Format: int32
-             * @description The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
-             */
-            image?: number;
-            defective?: boolean;
-            /** @description Boxes around the defects, in px of the image. For a result, the default is the boxes that operators confirmed. */
-            boxes?: components["schemas"]["Box"][];
-            /** @description The serial of the part that an uploaded image shows. Cross-validation treats images with the same serial as one part. */
-            serial?: string;
         };
         SaveDraftRequest: {
             /** @description An entry with yaml starts a new recipe, and an entry without yaml adds templates to the previous recipe. The by and reason fields of the entries are ignored. */
@@ -8822,13 +8307,13 @@ export interface components {
             heatmapWidth: number;
             /**
              * Format: int32
-             * @description The image's index in the request, starting at 0. Uploaded files are counted first, and then recorded frames.
+             * @description The image's index in TeachCollectionResponse.items.
              */
             image: number;
             defective: boolean;
             /** @description True if the model flags this good image, or misses this bad part. */
             misjudged: boolean;
-            /** @description For a bad part, where the model sees the defect, in px of the request's image. */
+            /** @description For a bad part, where the model sees the defect, in px of the image. */
             guess: components["schemas"]["Box"] | null;
             /** @description True if the box in `guess` seems to lie outside the part. A person should check the box before accepting it. */
             guessOnBackground: boolean;
@@ -9512,88 +8997,82 @@ export interface components {
             /** @description The shift and rotation that align the stretched training image with the part. Absent if the result has no stored image. */
             pose: components["schemas"]["Pose"] | null;
         };
+        /** @description Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again. */
         TeachCollectionRequest: {
-            /** @description The id of a draft to build on. The new draft replaces that draft. Empty means the active version. */
+            /** @description The id of a draft to build on. The new draft replaces that draft. */
             draft?: string;
-            /** @description The tool whose model is taught. It may be empty if the recipe has only one taught model. */
-            tool?: string;
-            /** @description standard or fine. Defaults to the active version's grade. */
-            grade?: string;
-            /** @description Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them. */
-            ignoreColour?: boolean;
-            /** @description An idempotency key, as in TeachToolRequest. */
-            job?: string;
-            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. */
-            wholeCrop?: boolean;
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-        };
-        TeachCollectionResponse: {
-            /** @description The id of the draft with the new version and its thresholds. */
-            draft: string;
-            /** @description The new version and its report. The notes name the images that were left out. */
-            taught: components["schemas"]["TeachToolResponse"];
-        };
-        TeachToolForm: {
-            request?: components["schemas"]["TeachToolRequest"];
-            /** @description New templates, as files named KEY.png or KEY.jpg. */
-            template?: string[];
-            /** @description JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample. */
-            image?: string[];
-        };
-        TeachToolRequest: {
+            /** @description A recipe that is not saved. Its models need not exist yet. */
             edited?: components["schemas"]["EditedRecipe"];
-            /** @description The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it empty for a recipe without tools. */
+            /** @description Makes the node write the first recipe of a new product. No recipe or model may have the product's name yet. */
+            newProduct?: components["schemas"]["NewProduct"];
+            /** @description The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing. */
             tool?: string;
-            /** @description The ids of recorded results whose images are used for training, in addition to the uploaded images. */
-            results?: string[];
-            /** @description The side of the part that the uploaded images show, as a camera would name it. */
-            view?: string;
-            reference?: string;
-            /** @description The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen automatically. */
+            /** @description standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them. */
             grade?: string;
-            /** @description Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the model compares colours, unless its active version was taught to ignore them. */
-            ignoreColour?: boolean;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad part's unmarked regions are not used for training. */
-            labels?: components["schemas"]["SampleLabel"][];
-            /**
-             * @description The time from one part to the next. Absent: one second is assumed.
-             * @example 1.5s
-             */
-            cycleTime?: string;
             /**
              * Format: int32
              * @description The side of the model's input in px.
              */
             size?: number;
-            /** @description Only check the images for problems, and guess where the defects are. No model is saved. */
-            dryRun?: boolean;
-            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets the first request's answer. Use a new key for different images or settings. */
+            /**
+             * @description The time from one part to the next, within which the node chooses grade and size. The default is one second.
+             * @example 1.5s
+             */
+            cycleTime?: string;
+            /**
+             * Format: double
+             * @description The fraction of the good parts that may go to review. It is written into the draft's recipe.
+             */
+            reviewShare?: number;
+            /** @description Whether the model ignores the parts' colour. If the field is absent, the model compares colours, unless the version that it replaces was taught to ignore them. */
+            ignoreColour?: boolean;
+            /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version. */
             job?: string;
-            /** @description Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then repeat the request with the same `job` and this field set. */
-            addToTestSet?: boolean;
-            /** @description Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`. */
-            fromCollection?: boolean;
-            /** @description For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order. */
-            classes?: components["schemas"]["ImageClasses"][];
+            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An edited recipe is taken as it is written. */
+            wholeCrop?: boolean;
+            /** @description The ids of the only images to teach from. By default, all images whose use is teaching are candidates. */
+            items?: string[];
+            /** @description Only check the images for problems, and guess where the defects are. Nothing is saved. */
+            dryRun?: boolean;
+            /** @description Store the model version, but save no draft. To get the draft later, repeat the request with the same `job`. */
+            noDraft?: boolean;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            /** @description Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case. */
+            decisions?: boolean;
+            /** @description Save the draft although the response has `outliers`. */
+            acceptOutliers?: boolean;
         };
-        TeachToolResponse: {
-            /** @description The new model version, or absent after a dry run. The version is not active yet. To use it, list it in EditedRecipe.models and in the draft that you save. */
+        TeachCollectionResponse: {
+            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
+            draft: string;
+            /** @description The new model version, which is not active yet. It is absent after a dry run. */
             model: components["schemas"]["ModelRef"] | null;
-            /** @description The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap. */
-            crops: components["schemas"]["ScreenedImage"][];
-            /** @description Absent after a dry run. */
+            /** @description The text of the recipe that belongs to the new version. */
+            yaml: string;
+            /** @description The ids of the chosen images. ScreenedImage.image and TeachingReport.inspected_image are indices into this list. */
+            items: string[];
+            /** @description The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier. */
+            images: components["schemas"]["ScreenedImage"][];
+            /** @description Absent after a dry run. For a classifier, it has only the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
-            /** @description About images that were left out or could not be added to the test set. */
+            /** @description What a person should know, such as the images that were left out. */
             notes: string[];
-            /** @description The thresholds that the recipe needs with the new version, because each version scores on its own scale. */
+            /** @description The changes of thresholds in `yaml`, which are needed because each version scores on its own scale. */
             changes: components["schemas"]["RuleChange"][];
             /** @description What becomes of the verdict FAIL with those thresholds. */
             rejectNotes: components["schemas"]["Problem"][];
-            /** @description The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`. */
+            /** @description The cross-validation of a classifier. */
             classes?: components["schemas"]["ClassReport"];
+            /**
+             * Format: double
+             * @description The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
+             */
+            hiddenShare: number;
+            /** @description Absent unless the new version would replace the active version of a surface model. */
+            comparison?: components["schemas"]["TeachingComparison"];
+            /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
+            outliers: string[];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9618,6 +9097,41 @@ export interface components {
              */
             auroc: number;
             chosen: boolean;
+        };
+        /** @description Compares a newly taught version, the candidate, with the active version of its model. */
+        TeachingComparison: {
+            activeVersion: string;
+            /**
+             * Format: int32
+             * @description The number of good training images whose parts the active version has not learned. The candidate is scored on them by cross-validation, so they are new to both versions.
+             */
+            newGood: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            newBad: number;
+            active: components["schemas"]["VersionScore"];
+            candidate: components["schemas"]["VersionScore"];
+            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects. */
+            missedHeldOut: string[];
+            /** @description The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft. */
+            lost: string[];
+            /**
+             * Format: double
+             * @description The fraction of good parts that this model may send to review, from 0 to 1.
+             */
+            reviewShare: number;
+            /**
+             * Format: int32
+             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The ordinary good training images were then used instead.
+             */
+            lineParts: number;
+            /**
+             * Format: int32
+             * @description The number of frames that had passed, but now await review because the candidate flags them.
+             */
+            inReview: number;
         };
         /** @description The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part. */
         TeachingReport: {
@@ -9662,8 +9176,8 @@ export interface components {
              * @example 1.5s
              */
             budget: string;
-            /** @description True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to identify the defective regions. */
-            classifier: boolean;
+            /** @description True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve only to identify the defective regions. */
+            defectHead: boolean;
             /**
              * Format: double
              * @description The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger factor.
@@ -9685,13 +9199,13 @@ export interface components {
             outline: components["schemas"]["Point"][];
             /** @description Set if the threshold had to be raised a lot because each part has many regions. Faint defects may then be missed. */
             thresholdRise?: components["schemas"]["ThresholdRise"];
-            /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with `align=none`. */
+            /** @description How a new product's parts are located: rigid, silhouette or none. To inspect the whole image instead, repeat the request with the `align` none. */
             align: string;
             /** @description The outline of what is inspected in one good image, in pixels of that image. It is empty for a whole image. */
             inspected: components["schemas"]["Point"][];
             /**
              * Format: int32
-             * @description The index of that image in the request.
+             * @description The index of that image in TeachCollectionResponse.items.
              */
             inspectedImage: number;
             /** @description True if the model sees only the part, because the background around its silhouette is painted over. To keep the background, repeat the request with `whole_crop`. */
@@ -9751,6 +9265,8 @@ export interface components {
             use?: string;
             /** @description Images without a label, which count for nothing until they get one. Send them without `good` and `defect`. */
             unlabelled?: string[];
+            /** @description The serial of the part that all these images show. */
+            serial?: string;
         };
         TestIoModuleRequest: {
             line?: string;
@@ -10170,30 +9686,21 @@ export interface components {
             /** @description Other remarks about the log, for example that the database was restored from a backup. */
             notes: string[];
         };
+        /** @description One version's results in a TeachingComparison. */
         VersionScore: {
             /**
              * Format: int32
-             * @description How many good frames this version flags, out of the report's held_out.good.
+             * @description How many of the new good images the version flags.
              */
             falseCalls: number;
             /**
              * Format: int32
-             * @description How many of the frames in held_out.defective this version misses.
+             * @description How many of the new bad images the version misses.
              */
             missed: number;
             /**
-             * Format: int32
-             * @description How many known defective frames this version flags, out of the report's `confirmed`.
-             */
-            found: number;
-            /**
-             * Format: int32
-             * @description How many previously passed frames this version flags, out of the report's `passed`.
-             */
-            passedCalled: number;
-            /**
              * Format: double
-             * @description The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are left out.
+             * @description The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
              */
             callRate: number;
             /**
@@ -10419,12 +9926,6 @@ export interface components {
 export type Account = components['schemas']['Account'];
 export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
-export type ActivateModelRequest = components['schemas']['ActivateModelRequest'];
-export type ActivateModelResponse = components['schemas']['ActivateModelResponse'];
-export type ActivateProposalRequest = components['schemas']['ActivateProposalRequest'];
-export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
-export type Activation = components['schemas']['Activation'];
-export type ActivationAction = components['schemas']['ActivationAction'];
 export type ActivityInterval = components['schemas']['ActivityInterval'];
 export type AdapterLink = components['schemas']['AdapterLink'];
 export type AdapterPort = components['schemas']['AdapterPort'];
@@ -10521,8 +10022,6 @@ export type CreateContainmentRequest = components['schemas']['CreateContainmentR
 export type CreateFirstAdminRequest = components['schemas']['CreateFirstAdminRequest'];
 export type CreateKeyRequest = components['schemas']['CreateKeyRequest'];
 export type CreateKeyResponse = components['schemas']['CreateKeyResponse'];
-export type CreateProductForm = components['schemas']['CreateProductForm'];
-export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type CreateStationRequest = components['schemas']['CreateStationRequest'];
 export type CreateStationResponse = components['schemas']['CreateStationResponse'];
 export type CreateStudyRequest = components['schemas']['CreateStudyRequest'];
@@ -10561,7 +10060,6 @@ export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse']
 export type ForgetRequest = components['schemas']['ForgetRequest'];
 export type ForgetResponse = components['schemas']['ForgetResponse'];
 export type FoundDevice = components['schemas']['FoundDevice'];
-export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
 export type FreePartsRequest = components['schemas']['FreePartsRequest'];
@@ -10590,10 +10088,8 @@ export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
-export type ImageClasses = components['schemas']['ImageClasses'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
-export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
 export type ImageUse = components['schemas']['ImageUse'];
@@ -10615,16 +10111,11 @@ export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
 export type LastPart = components['schemas']['LastPart'];
-export type LearnRequest = components['schemas']['LearnRequest'];
-export type LearnResponse = components['schemas']['LearnResponse'];
-export type LearningOutcome = components['schemas']['LearningOutcome'];
-export type LearningReport = components['schemas']['LearningReport'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
 export type LimitReading = components['schemas']['LimitReading'];
 export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
-export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListActivityResponse = components['schemas']['ListActivityResponse'];
 export type ListAdapterPortsResponse = components['schemas']['ListAdapterPortsResponse'];
 export type ListAddonsResponse = components['schemas']['ListAddonsResponse'];
@@ -10683,6 +10174,7 @@ export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
+export type NewProduct = components['schemas']['NewProduct'];
 export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
@@ -10790,15 +10282,10 @@ export type RevokeCertificateResponse = components['schemas']['RevokeCertificate
 export type RevokeKeyRequest = components['schemas']['RevokeKeyRequest'];
 export type RevokeKeyResponse = components['schemas']['RevokeKeyResponse'];
 export type Role = components['schemas']['Role'];
-export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
-export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
-export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest'];
-export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
 export type RunEstimate = components['schemas']['RunEstimate'];
-export type SampleLabel = components['schemas']['SampleLabel'];
 export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
@@ -10852,10 +10339,8 @@ export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
-export type TeachToolForm = components['schemas']['TeachToolForm'];
-export type TeachToolRequest = components['schemas']['TeachToolRequest'];
-export type TeachToolResponse = components['schemas']['TeachToolResponse'];
 export type TeachingCandidate = components['schemas']['TeachingCandidate'];
+export type TeachingComparison = components['schemas']['TeachingComparison'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCollectionRequest = components['schemas']['TestCollectionRequest'];
@@ -15294,6 +14779,58 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    saveThresholds: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SaveThresholdsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SaveThresholdsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The recipe or its model has changed. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listRecipes: {
         parameters: {
             query?: never;
@@ -15401,36 +14938,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    listRecipeRevisions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description Empty: all recipes. */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listAllRecipeRevisions: {
         parameters: {
             query?: never;
@@ -15455,58 +14962,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    rollbackRecipe: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackRecipeRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackRecipeResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The recipe cannot judge, for example without its model. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The change is not based on the active revision. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     retireRecipe: {
@@ -15547,92 +15002,6 @@ export interface operations {
                 };
             };
             /** @description The change is not based on the active revision. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    getScores: {
-        parameters: {
-            query?: {
-                /** @description The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore. */
-                class?: string;
-                /** @description How many of the newest parts to read, 1 to 10000; 0 means 1000. */
-                last?: number;
-            };
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetScoresResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    saveThresholds: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["SaveThresholdsRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["SaveThresholdsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The recipe or its model has changed. */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -15927,94 +15296,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    activateModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The version fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    rollbackModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description No other version was active before, or it fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     removeModel: {
         parameters: {
             query?: never;
@@ -16057,42 +15338,6 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
-        };
-    };
-    listActivations: {
-        parameters: {
-            query?: {
-                /** @description The model whose history to list. Empty means all models. */
-                name?: string;
-                /** @description 1 to 1000; 0 means 100. */
-                page_size?: number;
-                /** @description The previous page's next_page_token. */
-                page_token?: string;
-                /** @description Also list when versions were added and removed. */
-                with_versions?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListActivationsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
         };
     };
     recordGolden: {
@@ -16333,47 +15578,6 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    teachTool: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "multipart/form-data": components["schemas"]["TeachToolForm"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TeachToolResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The model was not taught, or another recipe uses it. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -17199,36 +16403,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    previewProductExport: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The recipe's name. */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["PreviewProductExportResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listProducts: {
         parameters: {
             query?: {
@@ -17257,151 +16431,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    createProduct: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "multipart/form-data": components["schemas"]["CreateProductForm"];
-            };
-        };
-        responses: {
-            /** @description The outcome of a dry run or an evaluation. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CreateProductResponse"];
-                };
-            };
-            /** @description The product was created. */
-            201: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CreateProductResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The name is in use, a warning was not accepted, or this node cannot teach. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            /** @description The image cannot be decoded. */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    learn: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["LearnRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["LearnResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The model cannot be improved on this node. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    activateProposal: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateProposalRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateProposalResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The proposal is out of date. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     getTeachingProgress: {
@@ -17489,38 +16518,6 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TaughtImageResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    getSample: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description good or bad. */
-                kind: string;
-                /** @description Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect. */
-                number: number;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "image/jpeg": string;
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -17670,41 +16667,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    teachCollection: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["TeachCollectionRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TeachCollectionResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            409: components["responses"]["Conflict"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     widenLimits: {
         parameters: {
             query?: never;
@@ -17773,6 +16735,117 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    previewProductExport: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PreviewProductExportResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    teachCollection: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The product's name. */
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["TeachCollectionRequest"];
+                "multipart/form-data": {
+                    request?: components["schemas"]["TeachCollectionRequest"];
+                    /** @description New templates of the edited recipe, as files named KEY.png or KEY.jpg. */
+                    template?: string[];
+                };
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TeachCollectionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The name is in use, or the model cannot be taught. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getSample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description good or bad. */
+                kind: string;
+                /** @description Selects the image, from 0 to 65535. The same number always gives the same image. For bad parts, successive numbers cycle through four kinds of defect. */
+                number: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getFirstAdmin: {

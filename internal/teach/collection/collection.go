@@ -27,6 +27,7 @@ import (
 type Catalog interface {
 	thresholds.Drafts
 	Unsaved(ctx context.Context, req draft.Request) (_ draft.ResolvedRecipe, missing []string, _ error)
+	SaveDraft(ctx context.Context, req draft.Request) (draft.Draft, error)
 }
 
 // Deps holds the dependencies of the feature.
@@ -128,7 +129,7 @@ func (d Deps) evaluate(ctx context.Context, r request, scores scoreSource) (out 
 	if out.taught, err = d.taughtModels(v); err != nil {
 		return out, err
 	}
-	items, err := d.Learner.Collection(ctx, v.Recipe)
+	_, items, err := d.Sets.Items(ctx, v.Recipe.Name)
 	if err != nil {
 		return out, err
 	}

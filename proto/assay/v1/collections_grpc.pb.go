@@ -40,13 +40,14 @@ type CollectionServiceClient interface {
 	// Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat
 	// the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
 	TestCollection(ctx context.Context, in *TestCollectionRequest, opts ...grpc.CallOption) (*TestCollectionResponse, error)
-	// Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that
-	// is in both is listed once.
+	// Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds
+	// based on them. A part that is in both is listed once.
 	GetCollectionScores(ctx context.Context, in *GetCollectionScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(ctx context.Context, in *TryCollectionImageRequest, opts ...grpc.CallOption) (*TryImageResponse, error)
-	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
-	// would activate the new version. ProductService reports the progress, and can stop the job.
+	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
+	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
+	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(ctx context.Context, in *TeachCollectionRequest, opts ...grpc.CallOption) (*TeachCollectionResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
@@ -147,13 +148,14 @@ type CollectionServiceServer interface {
 	// Starts judging up to 200 images that have no result yet, unless such a test is running, and returns at once. Repeat
 	// the call until summary.pending is 0, or summary.problem is set. The test does not count for a release rule.
 	TestCollection(context.Context, *TestCollectionRequest) (*TestCollectionResponse, error)
-	// Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that
-	// is in both is listed once.
+	// Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds
+	// based on them. A part that is in both is listed once.
 	GetCollectionScores(context.Context, *GetCollectionScoresRequest) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(context.Context, *TryCollectionImageRequest) (*TryImageResponse, error)
-	// Teaches a model again from up to 300 good and 100 bad images that are used for teaching, and saves a draft that
-	// would activate the new version. ProductService reports the progress, and can stop the job.
+	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
+	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
+	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for

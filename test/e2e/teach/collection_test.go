@@ -76,7 +76,7 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 	l.decide(106, parts.Stamped, "judged_good")
 	l.MustAssay(append([]string{"collection", "label", "cover", "--use", "teaching"}, falseCalls...)...)
 
-	first := draftIn(l.MustAssay("collection", "teach", "cover"))
+	first := draftIn(l.MustAssay("teach", "--name", "cover"))
 	learned := l.training("2").Images
 	for _, im := range learned {
 		if len(learned) != 12 || im.Added != slices.Contains(falseCalls, string(im.Result)) || im.HeldOutScore == 0 {
@@ -128,11 +128,12 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 		t.Errorf("the chart has the parts %v, want %v", bySource, want)
 	}
 	l.MustAssay("collection", "label", "cover", predicted[parts.Serial(106)].GetItem().GetId(), "--use", "testing")
-	testutil.WantText(t, fmt.Sprint(l.learn("too_few").GetNotes()), "3 labelled images were not learned")
+	testutil.WantText(t, fmt.Sprint(l.learn().GetNotes()), "reserved for testing: ",
+		parts.Serial(100), parts.Serial(101), parts.Serial(106))
 
 	l.wantReleases("r3@2 r2@1 r1@1")
 	l.MustAssay("recipes", "restore", "cover", "--to", "2", "--reason", "back")
-	l.MustAssay("models", "activate", "cover@2")
+	l.MustAssay("recipes", "release", "cover@2", "--reason", "again")
 	l.MustAssay("recipes", "restore", "cover", "--to", "1", "--reason", "further back")
 	l.wantReleases("r5@1 r4@2 r4@1 r3@2 r2@1 r1@1")
 	// Release 3 passes stamped covers, so the gate blocks the way back once such a cover is known to be bad.
@@ -180,7 +181,7 @@ func TestCollectionTravelsInABackup(t *testing.T) {
 		t.Errorf("got the collection\n%s\nwant\n%s", got, want)
 	}
 	// Teaching again and testing the draft read the pixels of every image.
-	testutil.WantText(t, restored.MustAssay("collection", "teach", "cover"), "5 images: 0 could not be judged")
+	testutil.WantText(t, restored.MustAssay("teach", "--name", "cover"), "5 images: 0 could not be judged")
 }
 
 func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
@@ -194,7 +195,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	}
 	a := member("a")
 	check(a.apply(strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(4), "ignore_colour=true")).GetRecipe()))) // The frames are grey.
+		Replace(must(a.create(goodCovers(4), "ignore_colour=true")).GetYaml()))) // The frames are grey.
 	a.MustAssay("collection", "collect", "cover", "--next", "5")
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()
@@ -223,7 +224,7 @@ func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {
 	a.Stop()
 	var again assayv1.TeachCollectionResponse
 	b.MustCall("POST", "/v1/collections/cover/teach", `{"by": "eve"}`, &again)
-	if got := again.GetTaught().GetCrops(); len(got) != 9 {
+	if got := again.GetImages(); len(got) != 9 {
 		t.Errorf("got %v, want the four files and the five collected frames", got)
 	}
 	b.wantReleases("r2@1 r1@1")

@@ -24,8 +24,8 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	for i := range uint64(8) {
 		files = append(files, halfSize(assembly.New(i, assembly.Good)))
 	}
-	made := must(l.create(files, "size=192", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "align: rigid", "mask:", "size: [480, 480]")
+	made := must(l.create(files, "size=192"))
+	testutil.WantText(t, made.GetYaml(), "align: rigid", "mask:", "size: [480, 480]")
 	judge := func(p assembly.Part) inspection.Judgement { return l.send(p.Code, halfSize(p)).Judgement }
 	worst := func(j inspection.Judgement) (score float64) {
 		for _, d := range j.Defects {
@@ -68,16 +68,16 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	}
 	l.WaitHTTPOK("/v1/results/" + string(answer.ID) + "/taught/0004.png/view")
 
-	// Retraining must crop and straighten each part as the first training did. An uncropped frame would be reported as
+	// Teaching again must crop and straighten each part as the first training did. An uncropped frame would be reported as
 	// an outlier.
 	decide := func(p assembly.Part, kind assayv1.DispositionKind) {
 		l.dispose(string(l.send(p.Code, halfSize(p)).ID), &assayv1.NewDisposition{Id: "first", Kind: kind})
 	}
 	decide(assembly.New(23, assembly.Good), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD)
 	decide(assembly.New(24, assembly.MissingSeal), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD)
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if r.GetAdded().GetGood() != 1 || r.GetAdded().GetDefective() != 1 || len(r.GetOutliers()) > 0 ||
-		r.GetCandidate().GetFound() != 1 {
+	r := l.learn()
+	if good, bad := l.decidedCrops(r); good != 1 || bad != 1 || len(r.GetOutliers()) > 0 ||
+		r.GetComparison().GetCandidate().GetMissed() > 0 {
 		t.Errorf("got %v, want both parts learned, no outlier, and the defect found", r)
 	}
 
@@ -109,8 +109,8 @@ func TestTeachingFromImagesWithNeighboursWritesAWindow(t *testing.T) {
 	for i := range uint64(8) {
 		files = append(files, row(i, assembly.Good))
 	}
-	made := must(l.create(files, "size=192", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "window:")
+	made := must(l.create(files, "size=192"))
+	testutil.WantText(t, made.GetYaml(), "window:")
 	testutil.WantText(t, strings.Join(made.GetNotes(), " "), "The images show neighbours")
 	if j := l.send("A", row(20, assembly.Good)).Judgement; j.Facts == nil || j.Facts.Pose == nil {
 		t.Errorf("a good part between neighbours is not located: %s", j.Detail)
@@ -133,9 +133,9 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	for i := range uint64(6) {
 		files = append(files, still(i))
 	}
-	whole := must(l.create(files, "size=128", "align=none", "evaluate=true")).GetReport()
-	made := must(l.create(files, "size=128", "accept_warnings=true"))
-	testutil.WantText(t, made.GetRecipe(), "align: silhouette", "area_px:", "length_px:")
+	whole := must(l.create(files, "size=128", "align=none", "no_draft=true")).GetReport()
+	made := must(l.create(files, "size=128"))
+	testutil.WantText(t, made.GetYaml(), "align: silhouette", "area_px:", "length_px:")
 	if crop := made.GetReport().GetInspected(); whole.GetAlign() != "none" || len(crop) != 4 {
 		t.Errorf("got %s with align=none, and the crop %v without it", whole.GetAlign(), crop)
 	}
@@ -148,8 +148,8 @@ func TestStillPartsAreCutOutByTheirSilhouetteUnlessTheUserDeclines(t *testing.T)
 	// Learning must cut out a new part as the first teaching did. A whole frame would be reported as an outlier.
 	l.dispose(string(l.send("new", still(21)).ID),
 		&assayv1.NewDisposition{Id: "first", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD})
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if r.GetAdded().GetGood() != 1 || len(r.GetOutliers()) > 0 {
+	r := l.learn()
+	if good, _ := l.decidedCrops(r); good != 1 || len(r.GetOutliers()) > 0 {
 		t.Errorf("got %v, want the new part learned, and no outlier", r)
 	}
 }

@@ -72,7 +72,7 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 	a := member("a")
 	// The model is taught from colour files, but the frames below are grey.
 	recipe := strings.NewReplacer("review_at: 0.5", "review_at: 0.9", "spot_check:", "#").
-		Replace(must(a.create(goodCovers(8), "ignore_colour=true")).GetRecipe())
+		Replace(must(a.create(goodCovers(8), "ignore_colour=true")).GetYaml())
 	check(a.apply(recipe))
 	b := member("b", a.ClusterAddr())
 	b.WaitReady()
@@ -164,7 +164,8 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 		t.Errorf("got %v unjudged in the test set, want 1 with tiles and 0 without", ofSet)
 	}
 
-	if r := must(b.client().Learn(b.Context(), learnCover)).GetReport(); r.GetAdded().GetDefective() != 1 {
-		t.Errorf("got %v, want the escape learned from its reduced image", r)
+	r := b.learn()
+	if _, bad := b.decidedCrops(r); bad != 1 {
+		t.Errorf("got %v, want the escape learned from its reduced image", r.GetNotes())
 	}
 }

@@ -102,7 +102,7 @@ func newEngineer(t *testing.T, render renderer, align string) *engineer {
 		files = append(files, render(i, false))
 		e.files[fmt.Sprint(i, ".jpg")] = files[i]
 	}
-	must(e.create(files, "size=128", "accept_warnings=true", "align="+align))
+	must(e.create(files, "size=128", "align="+align))
 	return e
 }
 
@@ -182,8 +182,8 @@ func (e *engineer) drag() {
 }
 
 // teachAgain returns what the command has printed.
-func (e *engineer) teachAgain() string {
-	out := e.MustAssay("collection", "teach", "cover", "--draft", e.draft)
+func (e *engineer) teachAgain(flags ...string) string {
+	out := e.MustAssay(append([]string{"teach", "--name", "cover", "--draft", e.draft}, flags...)...)
 	e.draft = draftIn(out)
 	summary, images := e.images(e.draft)
 	labels := map[string]bool{}

@@ -34,8 +34,21 @@ export async function dropImages({ page }: ReviewPage, paths: string[]): Promise
 
 /** Presses a button, and fails at once if the node refuses the request. */
 export async function submit(review: ReviewPage, button: string | RegExp): Promise<void> {
+  if (typeof button === 'string' && button.startsWith('Create')) {
+    // The form may release twice, because it overrides the gate for the misses that it has shown.
+    const form = review.page.locator('.teach')
+    await review.button(button).click()
+    const refusal = form.locator('.actions').getByRole('alert').filter({ hasText: /./ })
+    await expect
+      .poll(async () => (await form.isHidden()) || (await refusal.isVisible()), { timeout: 0 })
+      .toBe(true)
+    expect(await refusal.allInnerTexts()).toEqual([])
+    return
+  }
   const answered = review.page.waitForResponse(
-    (response) => response.request().method() === 'POST' && response.url().includes('/products'),
+    (response) =>
+      response.request().method() === 'POST' &&
+      (!response.ok() || /\/(teach|release)$/.test(response.url())),
   )
   await review.button(button).click()
   const response = await answered

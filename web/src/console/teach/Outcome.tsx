@@ -146,7 +146,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
             {badParts > 0 && (
               <p>
                 {text.boxes(report.boxes)}{' '}
-                {report.boxes > 0 && !report.classifier && text.noClassifier}
+                {report.boxes > 0 && !report.defectHead && text.noDefectHead}
               </p>
             )}
           </Fold>
@@ -155,7 +155,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           <InspectedArea report={report} teaching={teaching} />
           <ModelInput report={report} teaching={teaching} pxPerMm={pxPerMm} />
           <BackgroundAdvice report={report} teaching={teaching} />
-          {teaching.answer?.notes?.map((note) => (
+          {teaching.answer?.notes.map((note) => (
             <Note key={note} tone="warning">
               <NodeText>{note}</NodeText>
             </Note>
