@@ -41,7 +41,7 @@ def teach_files(programs, home, name, arguments, backbone_dir=None):
 
         assay("status", "--wait=10m")
         # The errors of the model are what is measured, so they must not keep it from being released.
-        printed = assay("teach", "--json", "--release", "--override", *arguments)
+        printed = assay("teach", "--json", "--release", "--override", "--reason=evaluation", *arguments)
         assay("products", "export", name, "--out", archive)
         assay("recipes", "export", name, "--dir", home / "recipes")
     unpack_model(archive, home / "models" / name)
