@@ -60,7 +60,7 @@ func TestTeachingAgainShowsOrHidesTheBelt(t *testing.T) {
 		t.Errorf("got %s (%s), want the whole crop to show the chips", j.Verdict, j.Detail)
 	}
 
-	testutil.WantText(t, e.teachAgain("--whole-crop=false"), "sees only the part", "--whole-crop")
+	testutil.WantText(t, e.teachAgain("--whole-crop=false"), "The background is hidden", "--whole-crop")
 	if strings.Contains(recipe(), "paint_background: true") {
 		t.Error("the recipe has changed before the release")
 	}
