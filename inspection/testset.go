@@ -40,7 +40,7 @@ func (k TestKind) Truth() Truth {
 }
 
 // ImageUse says what an image of a recipe's own test set is for (ADR 0136). The empty value means that no engineer has
-// chosen: the image is tested and not taught, but learning from dispositions may use its result.
+// chosen: the image is tested, and it is taught only on request, if an operator has labelled it.
 type ImageUse string
 
 // The uses that an engineer can choose.

@@ -54,13 +54,15 @@ func (l line) training(version string) models.Training {
 func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	l.teach()
+	// With fewer good parts, the threshold would flag many new covers even without a stamp.
+	check(l.apply(strings.Replace(must(l.create(goodCovers(20))).GetYaml(), "review_at: 0.5", "review_at: 0.62", 1)))
 	learned := l.decide(100, parts.Stamped, "judged_good")
-	l.decide(101, parts.Stamped, "judged_good")
-	l.decide(102, parts.Stamped, "judged_good")
+	for number := range 3 {
+		l.decide(110+number, parts.Stamped, "judged_good")
+	}
 	l.decide(103, parts.MissingPlate, "judged_bad")
-	if summary, _ := l.images(""); summary.GetGoodDecisions() != 3 || summary.GetBadDecisions() != 1 {
-		t.Errorf("got %v, want three good decisions and a bad one", summary)
+	if summary, _ := l.images(""); summary.GetGoodDecisions() != 4 || summary.GetBadDecisions() != 1 {
+		t.Errorf("got %v, want four good decisions and a bad one", summary)
 	}
 
 	// The stamped covers are unlike the others, so there is no draft until somebody accepts them.
@@ -72,22 +74,25 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	}
 	req.AcceptOutliers = true
 	second = must(client.TeachCollection(t.Context(), req))
-	if c := second.GetComparison(); c.GetNewGood() != 3 || c.GetActive().GetFalseCalls() != 3 || c.GetNewBad() != 1 ||
-		c.GetCandidate().GetFalseCalls() == 3 || c.GetCandidate().GetMissed() > 0 || len(c.GetLost()) > 0 {
+	if c := second.GetComparison(); c.GetNewGood() != 4 || c.GetActive().GetFalseCalls() != 4 || c.GetNewBad() != 1 ||
+		c.GetCandidate().GetFalseCalls() == 4 || c.GetCandidate().GetMissed() > 0 || len(c.GetLost()) > 0 {
 		t.Errorf("got %v, want fewer false calls, and the defect found", c)
 	}
 	tr := l.training(second.GetModel().GetVersion())
-	if second.GetModel().GetVersion() != "2" || len(tr.Images) != 12 || string(tr.Images[8].Result) != learned ||
-		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) || tr.HeldOut.BadParts > 0 {
-		t.Errorf("got %+v, want version 2 with four more images and their origin, but no independent defect", tr)
+	hasOrigin := slices.ContainsFunc(tr.Images, func(im models.TrainingImage) bool {
+		return string(im.Result) == learned && slices.Equal(im.Operators, []string{"anna"})
+	})
+	if second.GetModel().GetVersion() != "2" || len(tr.Images) != 25 || !hasOrigin || tr.HeldOut.BadParts > 0 {
+		t.Errorf("got %+v, want version 2 with five more images and their origin, but no independent defect", tr)
 	}
 	l.Restart()
 	l.WaitReady()
 
 	// Version 2 learned that stamped covers are good. Now an operator judges one bad. Version 2 would pass that
-	// confirmed defect, so releasing it must fail.
-	contrary := l.decide(104, parts.Stamped, "judged_bad")
-	wantError(t, l.releaseDraft(second.GetDraft()), "would pass 1 confirmed defect (cover-104)")
+	// confirmed defect, so releasing it must fail. The covers 7 and 5 were taught without a stamp, so nothing else can
+	// flag them.
+	contrary := l.decide(7, parts.Stamped, "judged_bad")
+	wantError(t, l.releaseDraft(second.GetDraft()), "would pass 1 confirmed defect (cover-007)")
 	l.withdraw(contrary, "first")
 	l.withdraw(learned, "first")
 	wantError(t, l.releaseDraft(second.GetDraft()), "withdrawn or contradicted: result "+learned)
@@ -102,20 +107,20 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
 		t.Errorf("got %v, want the threshold that is built into version 2", rule)
 	}
-	if a := l.inspect(105, parts.Stamped); a.Verdict != inspection.Pass {
+	if a := l.inspect(5, parts.Stamped); a.Verdict != inspection.Pass {
 		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
 	}
 
 	// Teaching again keeps the learned decisions without being asked, and names the one that was withdrawn.
 	l.withdraw(learned, "not not first")
-	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
+	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(5)+";")
 	third := must(client.TeachCollection(t.Context(), &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve"}))
-	if good, bad := l.decidedCrops(third); good != 2 || bad != 1 {
+	if good, bad := l.decidedCrops(third); good != 3 || bad != 1 {
 		t.Errorf("got %d good and %d bad decisions, want all but the withdrawn one", good, bad)
 	}
 	testutil.WantText(t, fmt.Sprint(third.GetNotes()), "cover@2 has learned: result "+learned)
 	check(l.releaseDraft(third.GetDraft()))
-	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
+	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(5))
 }
 
 func TestCommandStopsForOutliersAndWarnsOfOldThresholds(t *testing.T) {
