@@ -125,7 +125,7 @@ test('castings on a table get an outline, and no guess on the table is accepted 
   await review.button('Close').click()
   await submit(review, 'Create product')
   expect(await node.cli(['recipes', 'impeller'])).toContain('background-4, kind: exclude')
-  expect(readFileSync(node.modelPath('impeller@1', 'model.yaml'), 'utf8')).toMatch(
+  expect(readFileSync(node.modelPath('impeller@2', 'model.yaml'), 'utf8')).toMatch(
     /ignore: \[\[.*turns: 4/s,
   )
 })
