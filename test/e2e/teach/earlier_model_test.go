@@ -3,6 +3,7 @@ package teach_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func TestEarlierModelNeverMeetsThePaintedBackground(t *testing.T) {
 		return testutil.WriteFile(t, file, strings.Replace(string(testutil.ReadFile(t, file)), from, to, 1))
 	}
 
-	draft := draftIn(refused("models", "activate", "cover@1"))
+	draft := regexp.MustCompile(`[0-9a-f]{12}`).FindString(refused("models", "activate", "cover@1"))
 	const visibleModel = "cover@1 a painted background, but that model was taught with a visible one"
 	testutil.WantText(t, l.MustAssay("replay", draft), "would be blocked", visibleModel)
 	testutil.WantText(t, refused("recipes", "release", draft, "--override"), visibleModel, "assay recipes restore")
