@@ -45,20 +45,19 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 		{"models push " + dir, 0, []string{"pcb-pair@2 was there already"}},
 		{"models push " + shipped + " --name pcb-pair@2", 1, []string{"exists already", "a number of its own"}},
 		{"models push " + testutil.RepoPath("models"), 1, []string{"not a model version folder"}},
-		{"recipes restore boards --reason none", 1, []string{"only one release"}},
-		{"models activate pcb-pair@2", 1, []string{"recipe boards uses this model", "assay recipes release"}},
+		{"recipes restore demo-board --reason none", 1, []string{"only one release"}},
+		{"models activate pcb-pair@2", 1, []string{"recipe demo-board uses this model", "assay recipes release"}},
 		{"recipes release pcb-pair@2 --by ann --reason new-lot", 0, []string{"is released", "pcb-pair@2 is active"}},
 		{"recipes release pcb-pair@2 --reason again", 0, []string{"is active already"}},
 		{"models rm pcb-pair@2", 1, []string{"is the active version"}},
-		{"recipes restore boards --by bob --reason worse", 0, []string{"release 1 are active"}},
-		{"recipes restore boards --reason worse", 1, []string{"bob has gone back already"}},
-		{"models history pcb-pair", 0, []string{"rollback", "bob", "activate", "ann", "new-lot", "add"}},
-		{"models history nobody", 0, []string{"There is no such model"}},
+		{"recipes restore demo-board --by bob --reason worse", 0, []string{"release 1 are active"}},
+		{"recipes restore demo-board --reason worse", 1, []string{"bob has gone back already"}},
+		{"recipes versions demo-board", 0, []string{"bob", "back to release 1: worse", "pcb-pair@2", "ann", "new-lot"}},
 		{"models activate pcb-pair", 2, []string{"write name@version"}},
 		// No recipe uses this model, so it needs no release of a product.
 		{"models push " + dir + " --name served@1", 0, nil},
 		{"models activate served@1", 0, []string{"served@1 is active"}},
-		{"models history served", 0, []string{"activate"}},
+		{"models served", 0, []string{"served@1  yes"}},
 	} {
 		out, errs, status := n.Assay(strings.Fields(step.args)...)
 		if status != step.status {

@@ -31,8 +31,8 @@ type frameCrops struct {
 	crops func() (map[string]inspection.Image, error)
 }
 
-// cut crops an example's image to the area that the model sees, and maps the defect boxes into the crop. It is applied
-// to every new training image. If it fails, the example is skipped. It is safe for concurrent use.
+// cut crops an example's image to the area that the model sees, and maps the defect boxes into the crop. If it
+// fails, the example is skipped. It is safe for concurrent use.
 func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspection.Image, []inspection.Box, error) {
 	boxes := models.Boxes(e.Origin.Defects)
 	r := t.Recipes[e.Recipe]

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Progress reports the progress of training a model's first version.
+// Progress reports the progress of training.
 type Progress struct {
 	// Candidates lists the combinations of model type and input size that have been tried so far.
 	Candidates  []teach.Candidate
@@ -28,9 +28,8 @@ type Report struct {
 	// overstate the new model's accuracy.
 	Selected int
 	Boxes    int
-	// Classifier is true if the model includes a defect classifier. Only a classifier makes use of the boxes that users
-	// drew around defects.
-	Classifier bool
+	// DefectHead is true if the model has a defect head, which alone makes use of the boxes around defects.
+	DefectHead bool
 	Choice     teach.Choice
 	Rise       teach.ThresholdRise
 
@@ -85,7 +84,6 @@ func (t *TrainTask) firstRequest(req teach.Request, set trainingSet) teach.Reque
 		req = req.ForRecipe(t.For, t.Model)
 	}
 	req.Defects = t.markedDefects(req.Defects, set)
-	req.SelectedDefects = slices.ContainsFunc(t.New, func(e Example) bool { return e.Selected })
 	// ScreenOnly only looks for problems in the images, so skip the slow steps. Fixing the grade avoids training
 	// several candidate models. Assigning all bad images to one part leaves too few bad parts to train a classifier.
 	if t.ScreenOnly {
@@ -143,6 +141,11 @@ func (t *TrainTask) describeFirst(
 	out.Screened, out.Report = t.report(m, set)
 	if err := t.describeInput(m, out); err != nil {
 		return err
+	}
+	for _, p := range m.Images {
+		if p.KeptOutlier {
+			out.Outliers = append(out.Outliers, p.Name)
+		}
 	}
 	out.Limits = m.Limits()
 	out.Hidden = m.Hidden
@@ -214,7 +217,7 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 	r.HeldOut = m.Validation.Parts()
 	r.Selected = t.markMisjudged(images)
 	r.Boxes = m.Boxes()
-	r.Classifier = m.Validation.DefectHead
+	r.DefectHead = m.Validation.DefectHead
 	r.Choice = m.Choice
 	r.Rise = m.Rise
 	return images, r

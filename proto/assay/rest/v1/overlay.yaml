@@ -112,7 +112,6 @@ document:
       ApplyRecipeRequest: { required: [yaml, reason] }
       RetireRecipeRequest: { required: [base, reason] }
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
-      ActivateProposalRequest: { required: [version] }
       CreateFirstAdminRequest: { required: [token, name, password] }
       LoginRequest: { required: [name, password] }
       Readiness: { required: [ready, reasons, warnings] }
@@ -517,12 +516,6 @@ operations:
                 description: New templates of the last recipe, as files named KEY.png or KEY.jpg.
                 type: array
                 items: { type: string, format: binary }
-  learn:
-    responses:
-      "409": { description: The model cannot be improved on this node., content: *error }
-  activateProposal:
-    responses:
-      "409": { description: The proposal is out of date., content: *error }
   getSample:
     responses:
       "200": *jpeg
@@ -575,7 +568,6 @@ neverNull:
   TeachingCandidate: [partTime]
   TeachingReport: [budget]
   TryImageResponse: [judgement, budget]
-  ActivateProposalResponse: [activation]
   CheckInterlockResponse: [checkedAt]
   ClaimResponse: [claim, result]
   ClassScores: [current]
@@ -588,12 +580,11 @@ neverNull:
   GetResultResponse: [result]
   GetScoresResponse: [recipe, model]
   Judgement: [model, recipe, timings]
-  LearnResponse: [report]
-  LearningReport: [added, heldOut, active, candidate]
+  TeachingComparison: [active, candidate]
   LineRates: [called, passed, rates]
   Model: [ref]
   Part: [firstFrameAt, lastFrameAt]
-  Product: [model, newDecisions]
+  Product: [model]
   Recipe: [ref, model]
   RecordDispositionsResponse: [result]
   RecordPartDispositionsResponse: [part]
