@@ -36,7 +36,7 @@ func (s handlers) handleTeach(h *http.Request, r *teachRequest, files api.FormFi
 }
 
 func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
-	req := learn.NewProduct{
+	req := learn.Lesson{
 		Grade:        r.GetGrade(),
 		Size:         int(r.GetSize()),
 		CycleTime:    r.GetCycleTime().AsDuration(),
@@ -67,11 +67,11 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 	})
 }
 
-func wantsDraft(r *teachRequest, made learn.TaughtProduct) bool {
+func wantsDraft(r *teachRequest, made learn.Taught) bool {
 	return !r.GetDryRun() && !r.GetNoDraft() && (len(made.Outliers) == 0 || r.GetAcceptOutliers())
 }
 
-func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.NewProduct) (*teachResponse, error) {
+func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Lesson) (*teachResponse, error) {
 	req.Name = r.GetRecipe()
 	req.ReviewShare = r.GetReviewShare()
 	req.Align.WholeCrop = r.GetWholeCrop()
@@ -80,7 +80,7 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Ne
 	}
 	made, err := d.Learner.Teach(ctx, nil, req)
 	if err != nil || !wantsDraft(r, made) {
-		return learn.FromTaughtProduct(made), err
+		return learn.FromTaught(made), err
 	}
 	if made.Hidden > 0 && !r.GetNewProduct().GetAcceptHidden() {
 		return nil, fmt.Errorf(
@@ -94,7 +94,7 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Ne
 }
 
 // setAreas copies the choices about what a new product's model sees. The error wraps inspection.ErrInvalid.
-func setAreas(req *learn.NewProduct, m *assayv1.NewProduct) error {
+func setAreas(req *learn.Lesson, m *assayv1.NewProduct) error {
 	const minBoxSide, maxCoordinate = 16, 100_000
 	req.Align.Choice = cmp.Or(teach.AlignChoice(m.GetAlign()), teach.AlignAuto)
 	req.Align.AnyAngle = m.GetAnyAngle()
@@ -126,7 +126,7 @@ func setAreas(req *learn.NewProduct, m *assayv1.NewProduct) error {
 func (d Deps) teachEdited(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.NewProduct,
+	req learn.Lesson,
 	files api.FormFiles,
 ) (*teachResponse, error) {
 	edited, err := trial.EditedDraft(files, r.GetEdited())
@@ -135,14 +135,14 @@ func (d Deps) teachEdited(
 	}
 	made, err := d.teachTool(ctx, r, req, edited)
 	if err != nil || !wantsDraft(r, made) {
-		return learn.FromTaughtProduct(made), err
+		return learn.FromTaught(made), err
 	}
 	edited.By = req.By
 	return d.saveDraft(ctx, edited, made)
 }
 
 // teachVersion teaches a model of the active version or of a saved draft again.
-func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.NewProduct) (*teachResponse, error) {
+func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Lesson) (*teachResponse, error) {
 	v, err := d.version(ctx, r)
 	if err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.NewPr
 	}
 	made, err := d.teachTool(ctx, r, req, asEdited(edited))
 	made.Notes = slices.Concat(made.Notes, notes)
-	resp := learn.FromTaughtProduct(made)
+	resp := learn.FromTaught(made)
 	if err != nil || !wantsDraft(r, made) {
 		return resp, err
 	}
@@ -176,9 +176,9 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.NewPr
 func (d Deps) teachTool(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.NewProduct,
+	req learn.Lesson,
 	edited draft.Request,
-) (made learn.TaughtProduct, err error) {
+) (made learn.Taught, err error) {
 	change := &edited.Recipes[0]
 	if share := r.GetReviewShare(); share != 0 {
 		if change.YAML, err = recipe.SetReviewShare(change.YAML, share); err != nil {
@@ -223,7 +223,7 @@ func (d Deps) teachTool(
 
 // fitToFirstVersion adapts recipe r to a model that had no version yet. The thresholds stay, because they were not
 // chosen on an earlier version's scale. The budget is raised if necessary, because nobody could know the model's speed.
-func fitToFirstVersion(made *learn.TaughtProduct, r *inspection.Recipe) (err error) {
+func fitToFirstVersion(made *learn.Taught, r *inspection.Recipe) (err error) {
 	made.Changes = nil
 	made.RejectNotes = nil
 	if made.Report == nil || r.Budget >= min(2*made.Report.Choice.PartTime, made.Report.Choice.Budget) {
@@ -259,7 +259,7 @@ func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) 
 
 // saveDraft saves a draft with the recipe and the model version that teaching has made, and with the other model
 // versions of req.
-func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.TaughtProduct) (*teachResponse, error) {
+func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.Taught) (*teachResponse, error) {
 	isReplaced := func(m inspection.ModelSelector) bool { return m.Name == made.Model.Name }
 	version := inspection.ModelSelector{Name: made.Model.Name, Version: made.Model.Version}
 	req.Models = append(slices.DeleteFunc(req.Models, isReplaced), version)
@@ -273,7 +273,7 @@ func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.Taugh
 		req.Reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*made.Hidden)
 	}
 	saved, err := d.Catalog.SaveDraft(ctx, req)
-	resp := learn.FromTaughtProduct(made)
+	resp := learn.FromTaught(made)
 	resp.Draft = saved.ID
 	return resp, err
 }

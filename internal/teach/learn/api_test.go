@@ -11,7 +11,7 @@ import (
 func TestStringSetsMatchTheirEnums(t *testing.T) {
 	warning := func(w worker.ImageWarning) assayv1.ImageWarning {
 		images := []worker.ScreenedImage{{Warnings: []worker.ImageWarning{w}}}
-		return FromTaughtProduct(TaughtProduct{Images: images}).GetImages()[0].GetWarnings()[0]
+		return FromTaught(Taught{Images: images}).GetImages()[0].GetWarnings()[0]
 	}
 	prototest.CheckEnum(t, warning,
 		worker.WarnUnusable, worker.WarnOutlier, worker.WarnWouldPass,

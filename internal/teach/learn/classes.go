@@ -145,8 +145,8 @@ func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []w
 func (s *Service) trainClassifier(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req NewProduct,
-) (out TaughtProduct, trained worker.Trained, _ error) {
+	req Lesson,
+) (out Taught, trained worker.Trained, _ error) {
 	if req.DryRun {
 		return out, trained, fmt.Errorf("%w: model %s is a classifier, which has no dry run: leave out dry_run",
 			inspection.ErrInvalid, req.Name)

@@ -48,8 +48,8 @@ func (s *Service) trainAndCompare(
 	p product,
 	task worker.TrainTask,
 	images worker.Source,
-	req NewProduct,
-) (out TaughtProduct, trained worker.Trained, err error) {
+	req Lesson,
+) (out Taught, trained worker.Trained, err error) {
 	r := task.For
 	c := &comparison{task: task, items: req.items, learned: map[string]bool{}, statedShare: r.ReviewShare}
 	for _, im := range p.model.TrainingImages() {

@@ -28,8 +28,8 @@ const (
 func (s *Service) trainProduct(
 	ctx context.Context,
 	_ *inspection.Recipe,
-	req NewProduct,
-) (out TaughtProduct, trained worker.Trained, _ error) {
+	req Lesson,
+) (out Taught, trained worker.Trained, _ error) {
 	task, err := s.firstTask(req)
 	if err != nil {
 		return out, trained, err
@@ -63,7 +63,7 @@ func (s *Service) trainProduct(
 	return out, trained, err
 }
 
-func validate(req NewProduct) error {
+func validate(req Lesson) error {
 	switch {
 	case !models.ValidName(req.Name) || len(req.Name) > maxNameLength:
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",

@@ -36,7 +36,7 @@ type jobKey struct {
 
 // newJobKey hashes the request, including its images. Pass any other input that affects the result in `settings`, which
 // is hashed as JSON.
-func newJobKey(req NewProduct, settings any) (jobKey, error) {
+func newJobKey(req Lesson, settings any) (jobKey, error) {
 	if err := inspection.ValidName("job", req.Job); err != nil {
 		return jobKey{}, err
 	}
@@ -60,13 +60,13 @@ type job struct {
 	done   chan struct{} // closed after the fields below are set
 
 	finished bool
-	answer   TaughtProduct
+	answer   Taught
 	err      error
 }
 
 // Context returns the context to use for teaching. If the request has a job ID, teaching continues when the client
 // disconnects.
-func (p NewProduct) Context(request context.Context) context.Context {
+func (p Lesson) Context(request context.Context) context.Context {
 	if p.Job == "" {
 		return request
 	}
@@ -77,10 +77,10 @@ func (p NewProduct) Context(request context.Context) context.Context {
 // Jobs are identical if both req and settings match. The work runs on the calling goroutine.
 func (js *jobs) do(
 	ctx context.Context,
-	req NewProduct,
+	req Lesson,
 	settings any,
-	work func(context.Context) (TaughtProduct, error),
-) (none TaughtProduct, _ error) {
+	work func(context.Context) (Taught, error),
+) (none Taught, _ error) {
 	if req.Job == "" {
 		return work(ctx)
 	}

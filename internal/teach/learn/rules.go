@@ -98,7 +98,7 @@ func (s *Service) staleThresholds() (warnings []inspection.Problem) {
 
 // addThresholds sets out.Changes and out.RejectNotes for recipe r. The thresholds of an earlier version do not fit the
 // newly taught out.Model, because each version has its own scale.
-func (s *Service) addThresholds(r *inspection.Recipe, out *TaughtProduct) error {
+func (s *Service) addThresholds(r *inspection.Recipe, out *Taught) error {
 	m, err := s.deps.Models.Get(out.Model.Name, out.Model.Version)
 	if err != nil || m.Manifest.Sorts() {
 		return err

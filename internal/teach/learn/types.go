@@ -10,8 +10,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// NewProduct is a request to teach a model from the images of a product's collection.
-type NewProduct struct {
+// Lesson is a request to teach a model from the images of a product's collection.
+type Lesson struct {
 	Name string // Name is the model's name, which for a new product is also that of the recipe.
 	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
 	Grade string
@@ -43,8 +43,8 @@ type NewProduct struct {
 	By     string // the requester's name
 }
 
-// TaughtProduct is the response to NewProduct.
-type TaughtProduct struct {
+// Taught is the response to Lesson.
+type Taught struct {
 	Model  inspection.ModelRef     // zero if nothing was saved
 	Report *worker.Report          // nil after a dry run
 	Recipe inspection.RecipeChange // Recipe has the text and the templates of a new product's recipe.

@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,6 +17,19 @@ import { reservePort } from './network.ts'
 import { failOnCrash, Program } from './program.ts'
 
 export type Settings = Record<string, string>
+
+/** A node stores a graph as NAME.OFFSET.SHA256, without its backbone's weights. A models.dir needs the whole file. */
+function joinGraphs(version: string, weights: string): void {
+  for (const file of readdirSync(version)) {
+    const [, name, offset, sha256] = /^(.+\.onnx)\.(\d+)\.([0-9a-f]{64})$/.exec(file) ?? []
+    if (!name) continue
+    const rest = readFileSync(join(version, file))
+    const backbone = readFileSync(join(weights, sha256))
+    const graph = [rest.subarray(0, Number(offset)), backbone, rest.subarray(Number(offset))]
+    writeFileSync(join(version, name), Buffer.concat(graph))
+    rmSync(join(version, file))
+  }
+}
 
 /** Describes the state in which a test finds its node. */
 export interface NodeSetup {
@@ -137,6 +151,7 @@ export class AssayNode {
       const { name } = (JSON.parse(taught) as { model: { name: string } }).model
       const version = this.path(this.settings['models.dir'] ?? modelsDir, name, '1')
       cpSync(teacher.modelPath(`${name}@1`, '.'), version, { recursive: true })
+      joinGraphs(version, teacher.path('data/models/shared-weights'))
       await assay('recipes', 'export', product, '--dir', this.settings['recipes.dir'])
     } finally {
       await teacher.dispose()

@@ -15,7 +15,7 @@ export const en = {
     `The station was not changed, because its job order names the product “${recipe}”. Change over in the MES, or on the station’s page.`,
   earlierImages: (n: number) =>
     `Images that were added under this name earlier: ${n}. They are not taught now, but the product will be tested and taught again with them.`,
-  acceptObjections: 'I accept that the product does not find the defects that are named below.',
+  acceptObjections: 'I accept the objections below, and want to create the product anyway.',
   removeEarlier: 'Remove them',
   judgedBad: (names: string) =>
     `An operator has judged these parts bad: ${names}. Leave them out, or label them bad.`,

@@ -12,7 +12,7 @@ export const zh: typeof en = {
     `工位未更改，因为其工单指定了产品“${recipe}”。请在 MES 或工位页面中换型。`,
   earlierImages: (n) =>
     `此名称下已有先前添加的图像 ${n} 张。本次示教不使用它们，但以后测试和重新示教时会用到。`,
-  acceptObjections: '我接受该产品无法检出下面列出的缺陷。',
+  acceptObjections: '我接受以下异议，仍要创建该产品。',
   removeEarlier: '移除这些图像',
   judgedBad: (names) => `操作员已将这些零件判为不良：${names}。请排除它们，或将其标为不良。`,
   intro:

@@ -36,8 +36,8 @@ func (s handlers) CancelTeaching(
 	return &assayv1.CancelTeachingResponse{}, nil
 }
 
-// FromTaughtProduct converts a TaughtProduct to its protobuf response.
-func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
+// FromTaught converts a Taught to its protobuf response.
+func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 	m := &assayv1.TeachCollectionResponse{
 		Yaml:        string(p.Recipe.YAML),
 		Items:       p.Items,
