@@ -13356,7 +13356,7 @@ components:
       description: |-
         What an image is used for. The gate checks every bad image, whatever its use.
 
-        - `IMAGE_USE_UNSPECIFIED`: No engineer has chosen a use. The image is tested and not taught, but learning from decisions may use its result.
+        - `IMAGE_USE_UNSPECIFIED`: No engineer has chosen a use. The image is tested. It is taught only on request, if an operator has labelled it.
         - `IMAGE_USE_TESTING`: An engineer has reserved the image for testing, so no model learns it.
       enum:
         - IMAGE_USE_UNSPECIFIED

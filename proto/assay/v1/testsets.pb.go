@@ -91,7 +91,7 @@ func (TestKind) EnumDescriptor() ([]byte, []int) {
 type ImageUse int32
 
 const (
-	// No engineer has chosen a use. The image is tested and not taught, but learning from decisions may use its result.
+	// No engineer has chosen a use. The image is tested. It is taught only on request, if an operator has labelled it.
 	ImageUse_IMAGE_USE_UNSPECIFIED ImageUse = 0
 	ImageUse_IMAGE_USE_TEACHING    ImageUse = 1
 	// An engineer has reserved the image for testing, so no model learns it.
