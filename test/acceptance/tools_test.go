@@ -138,6 +138,10 @@ func (p knownPart) inLight(gain float64) inspection.Image {
 // edge. For example, "12.png dark" is the dark circle in 12.png.
 var withParticle = []string{"12.png dark", "14.png dark", "15.png bright"}
 
+// atTheLimit is a fourth measurement with a particle. That particle is 0.08 to 0.1 mm high, depending on the light, so
+// either verdict is right.
+const atTheLimit = "07.png bright"
+
 // diameterErrors calibrates a diameter gauge on the parts in `masters`, and then measures `parts`. It returns the
 // standard deviation and the maximum of the errors, in micrometres. It also checks each verdict at 0.8, 1 and 1.2 times
 // the original brightness.
@@ -168,17 +172,19 @@ func diameterErrors(t *testing.T, scale, object string, isStrict bool, masters, 
 		sum += um
 		squares += um * um
 		worst = max(worst, math.Abs(um))
+		name := parts[i].file + " " + object
 		if isGood := !slices.Contains(
 			withParticle,
-			parts[i].file+" "+object,
-		); isGood != (j.Verdict == inspection.Pass) {
+			name,
+		); name != atTheLimit &&
+			isGood != (j.Verdict == inspection.Pass) {
 			t.Errorf("%s is %v (%s), want PASS: %v", parts[i].file, j.Verdict, j.Detail, isGood)
 		}
 	}
 	for _, gain := range []float64{0.8, 1.2} {
 		moved := map[string]float64{}
 		for i, j := range measure(parts, gain) {
-			if j.Verdict != usual[i].Verdict {
+			if j.Verdict != usual[i].Verdict && parts[i].file+" "+object != atTheLimit {
 				t.Errorf("%s at %g times the brightness: got %v (%s), want %v",
 					parts[i].file, gain, j.Verdict, j.Detail, usual[i].Verdict)
 			}

@@ -55,7 +55,7 @@ func (c candidate) insideShades() (seen, allowed greyRange) {
 		noiseMargin = 5
 		// glareShare is the least margin, as a fraction of the edge's contrast. The level on the dark side of an edge
 		// depends mostly on the light that spills over from the bright side.
-		glareShare = 0.15
+		glareShare = 0.2
 	)
 	room := func(level float64) float64 {
 		return max(lightMargin*level+noiseMargin, glareShare*c.quantile(0.5, contrastOf))
