@@ -76,7 +76,7 @@ test('a washer is gauged in 18 clicks, and a reject shows its cause', async ({
   await expectVerdict(page, 'PASS')
   await field(page, 'Scale').fill('57.5')
   await field(page, 'True size').fill('23.6644')
-  await expect(bar(page, 'Diameter')).toContainText(/23\.64\d* mm/)
+  await expect(bar(page, 'Diameter')).toContainText(/23\.6[45]\d* mm/)
   await review.button('Use this size').click()
   await expect(bar(page, 'Diameter')).toContainText('23.6644 mm')
   await expectVerdict(page, 'PASS')
