@@ -270,7 +270,8 @@ func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
 	defer node.Stop()
 	file := filepath.Join(dir, "product.zip")
 	for _, command := range [][]string{
-		append([]string{"teach", "--release", "--name", w.model}, args...),
+		// A model that misses one of its bad parts is as fast as any other, so the gate must not stop the benchmark.
+		append([]string{"teach", "--release", "--override", "--reason", "benchmark", "--name", w.model}, args...),
 		{"products", "export", w.model, "--out", file},
 		{"recipes", "export", w.model, "--dir", w.recipes()},
 	} {

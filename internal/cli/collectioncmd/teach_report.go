@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/proto"
@@ -131,7 +132,6 @@ var findings = []struct {
 	heading string
 	applies func(*screened) bool
 }{
-	{"These cannot be used:", hasWarning(assayv1.ImageWarning_IMAGE_WARNING_UNUSABLE)},
 	{
 		"These are unlike the others, and were left out. Look for an empty fixture or a bad part:",
 		hasWarning(assayv1.ImageWarning_IMAGE_WARNING_OUTLIER),
@@ -168,6 +168,15 @@ var findings = []struct {
 
 // printFindings lists the images that a person should look at, each with its held-out score.
 func printFindings(out io.Writer, images []*screened) {
+	var unusable []files.SkippedFile
+	for _, im := range images {
+		if slices.Contains(im.GetWarnings(), assayv1.ImageWarning_IMAGE_WARNING_UNUSABLE) {
+			unusable = append(unusable, files.SkippedFile{Name: im.GetName(), Reason: im.GetDetail()})
+		}
+	}
+	for _, line := range files.Summarize(unusable) {
+		fmt.Fprintln(out, "Not used:", cli.OneLine(line))
+	}
 	images = slices.Clone(images)
 	slices.SortStableFunc(images, func(a, b *screened) int { return cmp.Compare(b.GetScore(), a.GetScore()) })
 	for _, f := range findings {
@@ -175,11 +184,7 @@ func printFindings(out io.Writer, images []*screened) {
 			fmt.Fprintf(out, "\n%s\n", f.heading)
 		}
 		for _, im := range images {
-			switch {
-			case !f.applies(im):
-			case im.GetDetail() != "":
-				fmt.Fprintf(out, "  %s: %s\n", cli.OneLine(im.GetName()), cli.OneLine(im.GetDetail()))
-			default:
+			if f.applies(im) {
 				fmt.Fprintf(out, "  %.2f  %s\n", im.GetScore(), cli.OneLine(im.GetName()))
 			}
 		}
@@ -190,7 +195,10 @@ func printFindings(out io.Writer, images []*screened) {
 func printCounts(out io.Writer, r *assayv1.TeachingReport) {
 	good, falseCalls := int(r.GetGoodParts()), int(r.GetFalseCalls())
 	bad, missed := int(r.GetBadParts()), int(r.GetBadParts()-r.GetFound())
-	fmt.Fprintln(out, "\nThe model was tested on parts that it had not seen. The limits have 95 % confidence.")
+	fmt.Fprintln(
+		out,
+		"\nThe model was tested on parts that it had not seen, at the threshold 0.5. The limits have 95 % confidence.",
+	)
 	fmt.Fprintf(out, "  It wrongly flagged %d of %d good parts, so up to %s could be flagged.\n",
 		falseCalls, good, eval.UpperLimit(falseCalls, good))
 	if bad > 0 {

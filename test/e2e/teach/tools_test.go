@@ -3,6 +3,7 @@ package teach_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -48,8 +49,13 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	write("parts/missing/"+missing.Code+".jpg", halfSize(missing))
 	write("parts/missing/annotations.json", assembly.Annotations([]assembly.Part{missing}))
 	l := startLine(t)
-	testutil.WantText(t, l.Teach("--recipe", filepath.Join(dir, "recipes/cover.yaml"), filepath.Join(dir, "parts")),
-		"belt.jpg", "the part was not located", "flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
+	report := l.Teach("--recipe", filepath.Join(dir, "recipes/cover.yaml"), filepath.Join(dir, "parts"))
+	// The report lists each good crop that scores 0.5 or more, and none may reach the recipe's threshold of 0.6.
+	if flagged := regexp.MustCompile(`(?m)^  (0\.[6-9]|1\.).* good/.*`).FindString(report); flagged != "" {
+		t.Errorf("the recipe would flag %s", flagged)
+	}
+	testutil.WantText(t, report,
+		"belt.jpg", "the part was not located", "of 6 good parts", "missed 0 of 1 bad parts")
 	l.WaitReady()
 	decide := func(number uint64, fault assembly.Fault, d *assayv1.NewDisposition) inspection.Judgement {
 		answer := l.send("", halfSize(assembly.New(number, fault)))
