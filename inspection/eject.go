@@ -10,6 +10,17 @@ func (r *Recipe) SkipsReview(j *Judgement) bool {
 		!j.HasImageFault()
 }
 
+// EjectWarnings warns if the recipe only ejects and accepts an image of any darkness. SkipsReview then cannot tell a
+// failed lamp from a bad part. This is not one of the recipe's Risks, because no bad part passes.
+func (r *Recipe) EjectWarnings() []Problem {
+	if least := r.Image.MinMean; !r.EjectOnly || least != nil && *least > 0 {
+		return nil
+	}
+	return []Problem{Problemf("EJECTS_WITHOUT_IMAGE_LIMITS",
+		"it only ejects and has no image limit for the light, so a failed lamp would eject good parts unnoticed: "+
+			"set image.min_mean to two thirds of a good image's mean brightness")}
+}
+
 // isEjected reports whether Judgement.EjectOnly keeps a frame out of the review queue. It takes the same arguments as
 // Effective.
 //

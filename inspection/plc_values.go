@@ -14,6 +14,17 @@ type Measurer interface {
 	NumberNames() []string
 }
 
+// NumberNames returns the names of the numbers that the tool can measure, or nil if it measures none.
+func (t Tool) NumberNames() []string {
+	if t.Classifier != nil {
+		return t.Classifier.NumberNames()
+	}
+	if checker, measures := t.Checker.(Measurer); measures {
+		return checker.NumberNames()
+	}
+	return nil
+}
+
 // ValueRef identifies one measured value of a part. The zero ValueRef identifies no value.
 type ValueRef struct {
 	// View is the view in which the value is measured. If it is empty, any view with the region matches.

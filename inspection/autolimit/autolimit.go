@@ -40,6 +40,8 @@ type Limit struct {
 	// OnlyRoom is true if each reading states all the room that it may have. For example, the shade above a fill level
 	// must not be widened until it includes the liquid.
 	OnlyRoom bool
+	// OutlierShare, unless it is 0, replaces the room in the search for outliers. It is a fraction of a reading.
+	OutlierShare float64
 	// ZeroIsAbsent is true if a reading near 0 means that the feature is missing, so that it must never pass.
 	ZeroIsAbsent bool
 	// Lowest and Highest are the ends of the scale, such as 0 and 100 %. If they are equal, the scale has no ends.
@@ -87,7 +89,7 @@ type Part struct {
 	Included bool
 }
 
-// Check is one tool of a recipe.
+// Check is one tool of a recipe, or the recipe's image limits. See ImageCheck.
 type Check struct {
 	Name    string
 	Checker inspection.Checker
@@ -159,6 +161,9 @@ func Propose(checks []Check, parts []Part) (p Proposal) {
 }
 
 func (c Check) limits() []Limit {
+	if c.Name == imageCheck {
+		return imageLimits
+	}
 	if tool, ok := c.Checker.(Adjustable); ok {
 		return tool.AdjustableLimits()
 	}

@@ -137,7 +137,8 @@ func (l Limit) outliers(spans []span) (all []Outlier) {
 	factor := max(enoughParts*enoughParts/float64(n*n), 1)
 	core := union(spans[:n-n/3]...)
 	for _, s := range spans[n-n/3:] {
-		gap := factor*core.width() + margins*(l.Margin+max(core.low.Room, core.high.Room))
+		room := cmp.Or(l.OutlierShare*core.low.Number, max(core.low.Room, core.high.Room))
+		gap := factor*core.width() + margins*(l.Margin+room)
 		switch {
 		case s.high.Number > core.high.Number+gap:
 			all = append(all, Outlier{s.high, s.part, core.low.Number, core.high.Number})

@@ -171,6 +171,9 @@ func (d *recipeParser) image() {
 			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
 	l.RefuseRepeated = o.flag("refuse_repeated")
+	if o.has("proposed") {
+		d.object(o.at("proposed"), o.name("proposed"))
+	}
 }
 
 func (d *recipeParser) views() {

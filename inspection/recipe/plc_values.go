@@ -40,17 +40,15 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 		regions = []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	for _, g := range regions {
-		tool, measures := d.recipe.Tools[g.Tool].Checker.(inspection.Measurer)
-		if classifier := d.recipe.Tool(g.Tool).Classifier; classifier != nil {
-			tool = classifier
-		} else if !measures {
+		names := d.recipe.Tool(g.Tool).NumberNames()
+		if names == nil {
 			continue
 		}
 		if g.Name != ref.Region {
 			measuring = append(measuring, g.Name)
 			continue
 		}
-		if names := tool.NumberNames(); !slices.Contains(names, ref.Value) {
+		if !slices.Contains(names, ref.Value) {
 			d.fail(o.at("value"), o.name("value"), suggest(ref.Value, names),
 				"the tool of region %s measures no number named %q", g.Name, ref.Value)
 		}

@@ -212,6 +212,9 @@ type imageKeys struct {
 	MinSharpness float64 `yaml:"min_sharpness"`
 	// Refuse an image that is identical to the previous image from the same camera. The comparison ignores metadata.
 	RefuseRepeated bool `yaml:"refuse_repeated"`
+	// The limits that the recipe editor proposed from good images. The editor may change a limit again while it still has
+	// the value listed here. This key does not affect verdicts. Values: `key: value` lines. Default: none.
+	Proposed any `yaml:"proposed"`
 }
 
 type tilingKeys struct {

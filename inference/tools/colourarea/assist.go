@@ -1,17 +1,14 @@
 package colourarea
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"image"
 	"math"
 
-	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/autolimit"
 )
 
 var _ inspection.Assistant = checker{}
@@ -45,24 +42,21 @@ func (c checker) Sketch(crop *inspection.SavedCrop, _ any) []inspection.Mark {
 }
 
 // Propose suggests a range around the clicked colour, and limits around the good part's coverage. Without a click, it
-// keeps the tool's range, or takes the region's dominant colour if the tool has no range yet.
+// keeps the tool's range, or takes the region's dominant colour if the tool has no range yet. It proposes nothing if the
+// region's surroundings would pass as the part.
 func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
-	// One part does not show how much the coverage varies, so the first limits find only what is largely missing.
-	const lowerShare, upperShare, leastCoverage = 0.6, 1.6, 0.1
-	s := sample{hasColour: !blank.LacksColour(good)}
-	box := good.Pose.BoxToFrame(good.Of.Box())
-	for at, colour := range c.pixels(good, strideFor(good)) {
-		s.colours = append(s.colours, colour)
-		off := max(math.Abs((float64(at.X)-box.X1)/box.W()-0.5), math.Abs((float64(at.Y)-box.Y1)/box.H()-0.5))
-		s.weights = append(s.weights, math.Pow(1-2*off, 2))
-	}
-	if len(s.colours) == 0 {
+	const leastCoverage = 0.1
+	s := c.sampleOf(good, strideFor(good))
+	if len(s.region) == 0 {
 		return nil, errors.New(tooSmall.Text)
 	}
-	if clicked, ok := clickedColour(good); ok {
-		c.colours = s.rangeAround(clicked)
-	} else if c.colours == anyColour {
-		c.colours = s.rangeAround(s.dominant())
+	p := inspection.Proposal{}
+	if seed, isClicked := clickedColour(good); isClicked || c.colours == anyColour {
+		if !isClicked {
+			seed = s.dominant()
+		}
+		c.colours = s.rangeAround(seed)
+		p = c.colours.keys()
 	}
 	m := c.measure(good)
 	if !m.refusal.IsZero() {
@@ -71,44 +65,32 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 	if m.coverage < leastCoverage {
 		return nil, errors.New("the region has hardly any pixel of this colour: click a colour within the region")
 	}
+	limits := firstLimits(m.coverage)
+	// Neighbouring parts may fill the surroundings as they fill the region. That is harmless as long as the range leaves
+	// out a background in both places.
+	const nearlyAll = 80
+	if around := 100 * c.colours.share(s.around); limits.contains(around) && max(around, m.coverage) > nearlyAll {
+		return nil, errors.New("this colour cannot be told from what surrounds it, so an absent part would pass: " +
+			"click a colour that only the part has, or use a background of another colour")
+	}
 	decimals := 0
 	if m.coverage < 10 {
 		decimals = 2
 	}
-	// A region that is all of one colour must not pass, unless the good part's region is nearly so.
-	const nearlyFull = 90
-	upper := min(upperShare*m.coverage, (m.coverage+100)/2)
-	if m.coverage > nearlyFull {
-		upper = 100
-	}
-	p := inspection.Proposal{
-		"min": *inspection.Rounded(lowerShare*m.coverage, decimals),
-		"max": *inspection.Rounded(upper, decimals),
-	}
-	for channel, key := range channelKeys {
-		p[key] = nil
-		if i := c.colours[channel]; i != anyColour[channel] {
-			p[key] = []float64{i.from, i.to}
-		}
-	}
+	p["min"] = *inspection.Rounded(limits.from, decimals)
+	p["max"] = *inspection.Rounded(limits.to, decimals)
 	return p, nil
 }
 
-// AdjustableLimits implements autolimit.Adjustable. The margin is a fraction of the lower limit, because a dot of glue
-// may cover only 1 % of its region, and a fixed margin would let a part without any glue pass.
-func (c checker) AdjustableLimits() []autolimit.Limit {
-	const widestMargin, marginShare, roomShare = 2, 0.1, 0.1
-	limit := autolimit.Limit{
-		Readings: []string{coverageName},
-		Min:      "min",
-		Max:      "max",
-		Margin:   min(marginShare**cmp.Or(c.min, c.max), widestMargin),
-		Share:    roomShare,
-		Highest:  100,
-		Decimals: 2,
+// firstLimits returns the limits around one part's coverage, in percent. One part does not show how much the coverage
+// varies, so these limits find only what is largely missing.
+func firstLimits(coverage float64) interval {
+	const lowerShare, upperShare, nearlyFull = 0.6, 1.6, 90
+	if coverage > nearlyFull {
+		return interval{lowerShare * coverage, 100}
 	}
-	limit.ZeroIsAbsent = c.min != nil && *c.min > 0
-	return []autolimit.Limit{limit}
+	// A region that is all of one colour must not pass.
+	return interval{lowerShare * coverage, min(upperShare*coverage, (coverage+100)/2)}
 }
 
 // clickedColour returns the median colour of the 3 x 3 pixels around the user's click, if there is a click.
@@ -129,137 +111,4 @@ func clickedColour(good inspection.GoodPart) (hsv, bool) {
 	}
 	median := vision.MedianColour(near)
 	return hsvOf(uint8(median[0]), uint8(median[1]), uint8(median[2])), true
-}
-
-// sample contains pixels of a good part's region.
-type sample struct {
-	colours   []hsv
-	weights   []float64 // Each weight falls from 1 in the middle of the region to 0 at its border.
-	hasColour bool      // hasColour is false if the whole frame is grey.
-}
-
-func (c hsv) chroma() float64 { return c[saturation] / 100 * c[brightness] }
-
-// hasHue reports whether a colour is far enough from grey and black for its hue to be more than noise.
-func (c hsv) hasHue() bool { return c[saturation] >= 15 && c.chroma() >= 24 }
-
-// dominant returns the colour that covers the most pixels. A colour counts more if it is vivid or lies in the middle,
-// because it is then less likely to be the background's.
-func (s sample) dominant() (best hsv) {
-	const seeds, greyWeight = 101, 20
-	most := 0.0
-	for i := range seeds {
-		seed := s.colours[i*len(s.colours)/seeds]
-		r := s.tolerant(seed)
-		weight := 0.0
-		for k, c := range s.colours {
-			if r.contains(c) {
-				weight += s.weights[k] * (greyWeight + seed.chroma()*seed[saturation]/100)
-			}
-		}
-		if weight > most {
-			most = weight
-			best = seed
-		}
-	}
-	return best
-}
-
-// tolerant returns the range that a surface of the given colour can have in light and shade. Only its brightness tells
-// a grey from another grey, so a grey gets less room for shading.
-func (s sample) tolerant(c hsv) colourRange {
-	const hueDeg, noiseLevels, darkestWithSaturation = 16, 12, 70
-	r := anyColour
-	if c.hasHue() {
-		r[hue] = interval{math.Mod(c[hue]+360-hueDeg, 360), math.Mod(c[hue]+hueDeg, 360)}
-		r[saturation] = interval{0.65 * c[saturation], 1.5*c[saturation] + 10}
-		r[brightness] = interval{0.35 * c[brightness], 2.5 * c[brightness]}
-		return r
-	}
-	r[brightness] = interval{0.65*c[brightness] - noiseLevels, 1.4*c[brightness] + noiseLevels}
-	if c[brightness] < darkestWithSaturation {
-		r[brightness].from = 0
-	} else if s.hasColour {
-		r[saturation].to = c[saturation] + 15
-	}
-	return r
-}
-
-// offsets returns a histogram of how far one channel of the pixels within r lies from that of the centre. The offset 0
-// is at the index noOffset.
-func (s sample) offsets(r colourRange, channel int, centre hsv) (h vision.Histogram, pixels float64) {
-	for _, c := range s.colours {
-		if !r.contains(c) {
-			continue
-		}
-		offset := c[channel] - centre[channel]
-		if channel == hue {
-			offset = math.Remainder(offset, 360)
-		}
-		h[int(min(max(math.Round(offset)+noOffset, 0), math.MaxUint8))]++
-		pixels++
-	}
-	return h, pixels
-}
-
-const noOffset = 128
-
-// rangeAround returns the range for the surface that has the seed's colour. It first moves the seed to the median of
-// that surface, so that the exact place of a click matters little.
-func (s sample) rangeAround(seed hsv) colourRange {
-	first := s.separated(seed)
-	centre := seed
-	for channel := range seed {
-		if h, pixels := s.offsets(first, channel, seed); pixels > 0 {
-			centre[channel] += float64(h.Quantile(0.5)) - noOffset
-		}
-	}
-	centre[hue] = math.Mod(centre[hue]+360, 360)
-	r := s.separated(centre)
-	if !r.contains(seed) {
-		r = first
-	}
-	for channel, i := range r {
-		r[channel] = interval{max(math.Floor(i.from), 0), min(math.Ceil(i.to), anyColour[channel].to)}
-	}
-	return r
-}
-
-// separated narrows the tolerant range where it would include a second surface, such as the cardboard under pale glue.
-func (s sample) separated(c hsv) colourRange {
-	r := s.tolerant(c)
-	channels := []int{brightness}
-	if c.hasHue() { // Two brightnesses of one hue are light and shade.
-		channels = []int{hue, saturation}
-	}
-	for _, channel := range channels {
-		h, _ := s.offsets(r, channel, c)
-		offset, exists := valleyOf(&h)
-		end := math.Mod(c[channel]+offset+360, 360)
-		if exists && offset < 0 {
-			r[channel].from = end
-		} else if exists {
-			r[channel].to = end
-		}
-	}
-	return r
-}
-
-// valleyOf returns the offset that lies midway between the two groups of Otsu's method, if these are clearly apart.
-func valleyOf(h *vision.Histogram) (offset float64, exists bool) {
-	const leastDistance, mostBetween = 10, 0.3
-	_, low, high := h.Otsu()
-	middle := (low + high) / 2
-	var below, between, above float64
-	for i, n := range h {
-		switch off := float64(i) - middle; {
-		case math.Abs(off) < (high-low)/4:
-			between += n
-		case off < 0:
-			below += n
-		default:
-			above += n
-		}
-	}
-	return middle - noOffset, high-low >= leastDistance && between < mostBetween*min(below, above)
 }

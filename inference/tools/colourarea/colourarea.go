@@ -1,6 +1,6 @@
 // Package colourarea implements the tool that measures how much of a region has a given colour or grey. It checks, for
 // example, that a cap, a label or a bead of glue is present. Colours are compared in HSV, because a shadow changes a
-// pixel's brightness but hardly its hue or saturation. See ADR 0150.
+// pixel's brightness but hardly its hue or saturation. See ADRs 0150 and 0176.
 package colourarea
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -123,6 +124,8 @@ type checker struct {
 
 type measurement struct {
 	coverage float64 // in percent
+	// shades is the range of brightness of the chosen pixels, without their darkest and their brightest tenth.
+	shades   interval
 	refusal  inspection.Problem
 }
 
@@ -162,12 +165,15 @@ func (c checker) Run(crop inspection.Crop) (any, error) { return c.measure(crop)
 
 func (c checker) measure(crop inspection.Crop) measurement {
 	var all, chosen float64
+	var shades vision.Histogram
 	for _, colour := range c.pixels(crop, 1) {
 		if all++; c.colours.contains(colour) {
 			chosen++
+			shades[uint8(colour[brightness])]++
 		}
 	}
 	m := measurement{coverage: 100 * chosen / all}
+	m.shades = interval{float64(shades.Quantile(0.1)), float64(shades.Quantile(0.9))}
 	switch frame, _ := crop.Frame(); {
 	case all == 0:
 		m.refusal = tooSmall

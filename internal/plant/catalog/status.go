@@ -120,7 +120,8 @@ func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
 		warnings = append(warnings, inspection.Problemf("RECIPE_WITHOUT_IMAGE_SIZE", "%s", advice))
 	}
-	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
+	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings(),
+		entry.recipe.EjectWarnings())
 	for i, warning := range warnings {
 		warnings[i] = warning.With("recipe", entry.recipe.Name)
 	}

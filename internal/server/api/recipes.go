@@ -148,6 +148,7 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
 			Faults:        fromFaults(t.Faults),
 			NamedValues:   t.NamedValues(),
+			NumberNames:   t.NumberNames(),
 		}
 	}
 	return tools

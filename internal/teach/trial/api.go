@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
@@ -174,6 +175,8 @@ func (s *Service) Answer(
 		Tools:     shown.GetTools(),
 		Budget:    shown.GetBudget(),
 		Optics:    proto.FromOptics(frame.Optics()),
+
+		ImageLimits: autolimit.FirstImageLimits(j.Facts),
 	}
 	if m.GetReadings() {
 		resp.Readings = proto.MapSlice(readingsOf(judgedBy, j, seen), fromReading)

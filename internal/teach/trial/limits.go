@@ -14,7 +14,7 @@ import (
 )
 
 // readingsOf returns the numbers from which limits can be proposed. An image that was refused as a whole, for example
-// because it is blurred, has none.
+// because it is blurred, has only those of its brightness.
 func readingsOf(r *inspection.Recipe, j inspection.Judgement, seen *inspection.Trial) (all []autolimit.Reading) {
 	outputs := map[string]any{}
 	for _, g := range seen.Regions {
@@ -24,7 +24,7 @@ func readingsOf(r *inspection.Recipe, j inspection.Judgement, seen *inspection.T
 	for _, g := range accepted.Regions {
 		all = append(all, autolimit.ReadingsOf(g.Tool, r.Tools[g.Tool].Checker, g.Values, outputs[g.Name])...)
 	}
-	return extremesOf(all)
+	return append(extremesOf(all), autolimit.ImageReadings(j.Facts)...)
 }
 
 // extremesOf keeps only the lowest and the highest of the readings with one tool and name. Limits depend on nothing
@@ -61,6 +61,7 @@ func (s handlers) proposeLimits(
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	}
+	checks = append(checks, autolimit.ImageCheck([]byte(m.GetEdited().GetYaml())))
 	p := autolimit.Propose(checks, proto.MapSlice(m.GetImages(), toPart))
 	return &assayv1.ProposeLimitsResponse{
 		Tools:    proto.MapSlice(p.Tools, fromToolProposal),

@@ -61,6 +61,7 @@ const remedies: Partial<Record<Code, Place>> = {
   RISK_EMPTY_POCKET: 'checks',
   RISK_MIRROR_IMAGE: 'checks',
   CHALLENGE_PART_WITHOUT_VALUE: 'checks',
+  EJECTS_WITHOUT_IMAGE_LIMITS: 'checks',
   TOOL_AWAITS_KNOWN_PART: 'run',
   BINDING_CONFLICT: 'containment',
   CONTAINMENT_JUDGING: 'containment',

@@ -67,7 +67,10 @@ func screen(m *teach.Model, set trainingSet) map[string]ScreenedImage {
 	return byName
 }
 
+// lightingOutliers reports which images have an unusual brightness or colour. A large group of similar images is not
+// unusual, because it shows a variant that the line produces, such as another juice in the same bottle.
 func lightingOutliers(images []*image.NRGBA) []bool {
+	const leastGroup, leastGroupShare = 3, 0.15
 	var brightness, colour []float64
 	for _, im := range images {
 		var mean [4]float64
@@ -79,12 +82,23 @@ func lightingOutliers(images []*image.NRGBA) []bool {
 		brightness = append(brightness, l.Brightness[0])
 		colour = append(colour, l.RedToBlue[0])
 	}
+	differs := func(i int, fromBrightness, fromColour float64) bool {
+		return math.Abs(brightness[i]-fromBrightness) > lightTolerance*fromBrightness ||
+			math.Abs(colour[i]-fromColour) > lightTolerance*fromColour
+	}
+	median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+	usualBrightness := median(brightness)
+	usualColour := median(colour)
 	other := make([]bool, len(images))
-	for _, values := range [][]float64{brightness, colour} {
-		median := slices.Sorted(slices.Values(values))[len(values)/2]
-		for i, v := range values {
-			other[i] = other[i] || math.Abs(v-median) > lightTolerance*median
+	for i := range images {
+		var group float64
+		for k := range images {
+			if !differs(k, brightness[i], colour[i]) {
+				group++
+			}
 		}
+		other[i] = differs(i, usualBrightness, usualColour) &&
+			group < max(leastGroup, leastGroupShare*float64(len(images)))
 	}
 	return other
 }

@@ -11,6 +11,7 @@ import { Card, ErrorText, Field, Loaded, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { addImageLimits, admit, imageLimitsOf } from './editor/imageLimits.ts'
 import { keyOf } from './editor/recipe.ts'
 import { texts } from './i18n/index.ts'
 import { parse, valueAt } from './editor/yamlEdit.ts'
@@ -40,6 +41,13 @@ function goldenSamples(judged: Judged[]): File[] {
   const bad = usable.filter(({ verdict }) => verdict !== 'PASS')
   const inTurn = usable.flatMap((_, i) => [bad[i], good[i]]).filter(Boolean)
   return inTurn.slice(0, maxGoldenImages).map(({ file }) => file)
+}
+
+/** Adds image limits that admit the good image, if there is one, and the samples. */
+async function withImageLimits(yaml: string, good: File | undefined, judged: Judged[]) {
+  const samples = judged.flatMap(({ light }) => light?.limits ?? [])
+  const brightest = samples.toSorted((a, b) => b.min_mean - a.min_mean)[0] ?? {}
+  return samples.reduce(admit, addImageLimits(yaml, good ? await imageLimitsOf(good) : brightest))
 }
 
 interface Props {
@@ -137,8 +145,13 @@ function Form({
         ...work,
       })
       setStep(1)
+      const yaml = await withImageLimits(
+        recipeText(name, budgetFor(judged)),
+        reference ?? goodImage,
+        judged,
+      )
       const change = {
-        recipes: [{ yaml: recipeText(name, budgetFor(judged)) }],
+        recipes: [{ yaml }],
         models: [`${model.ref.name}@${added.model!.version}`],
         by,
         reason: text.reason(modelTitle(label, t)),

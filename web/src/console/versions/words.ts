@@ -37,6 +37,7 @@ function normalise(yaml: string): Recipe {
   const regions = Array.isArray(recipe.regions) ? recipe.regions.map(mappingOf) : []
   const tools = mappingOf(recipe.tools)
   for (const tool of Object.values(tools)) delete mappingOf(tool).proposed // it only marks fields of the editor
+  delete mappingOf(recipe.image).proposed
   // A class is known by its number, so that a change names only the class that it concerns.
   for (const owner of [recipe, ...Object.values(tools).map(mappingOf)]) {
     if (!Array.isArray(owner.sort)) continue
@@ -54,8 +55,11 @@ function normalise(yaml: string): Recipe {
   return { ...recipe, tools, regions: Object.fromEntries(regions.map((it) => [it.name, it])) }
 }
 
-const wordFor = (key: string, words: Words) =>
-  Object.hasOwn(words.keys, key) ? words.keys[key]! : key.replaceAll('_', ' ')
+/** A key may have a word of its own below a certain parent key. */
+function wordFor(key: string, words: Words, parent = ''): string {
+  const known = [`${parent}.${key}`, key].find((it) => Object.hasOwn(words.keys, it))
+  return known ? words.keys[known]! : key.replaceAll('_', ' ')
+}
 
 function format(value: unknown, words: Words): string {
   if (value === undefined || value === null) return words.unset
@@ -94,7 +98,7 @@ function describeEdit(before: Recipe, after: Recipe, path: string[], words: Word
   const labels = path.flatMap((key, i) => {
     if (namedGroups.includes(path[i - 1])) return key === '*' ? [] : key
     const isToolKind = path[0] === 'tools' && i === 2 && path.length > 3 && key !== 'faults'
-    return namedGroups.includes(key) || isToolKind ? [] : wordFor(key, words)
+    return namedGroups.includes(key) || isToolKind ? [] : wordFor(key, words, path[i - 1])
   })
   const label = labels.pop() ?? ''
   const [old, now] = [before, after].map((it) => format(valueAt(it, path), words))

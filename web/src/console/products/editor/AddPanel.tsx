@@ -41,8 +41,11 @@ export function AddPanel({ bench }: { bench: Bench }) {
     return (
       <>
         <h2>{text.question}</h2>
-        <CheckCards except={bySilhouette ? 'gauge' : undefined} onChosen={begin} />
         {locatorLimit}
+        <CheckCards
+          unavailable={bySilhouette ? { gauge: text.notWithSilhouette } : {}}
+          onChosen={begin}
+        />
         {!isLocator(textAt(recipe, ['reference', 'align'])) && (
           <button className="button-secondary" onClick={() => bench.open('template')}>
             {text.offerLocating}

@@ -7,9 +7,10 @@ import { computeTime } from '../try/TryResult.tsx'
 import { describeProblem, useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
+import { addImageLimits } from './imageLimits.ts'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
-import { keysAt, listAt, millisecondsOf, modelOf, toolsOf } from './recipe.ts'
+import { keysAt, listAt, millisecondsOf, modelOf, textAt, toolsOf } from './recipe.ts'
 
 const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
 
@@ -56,7 +57,7 @@ export function Advanced() {
 /** The budget and the limits. Beside each stands what the shown image measures. */
 function Limits() {
   const text = useTexts(texts)
-  const { recipe, readOnly, response, template } = useEditing()
+  const { recipe, readOnly, response, template, changeText } = useEditing()
   const judgement = response?.judgement
   const hasModel = toolsOf(recipe).some((tool) => modelOf(recipe, tool))
   const stats = judgement?.imageStats
@@ -114,6 +115,14 @@ function Limits() {
             </>
           )}
         </div>
+        {!textAt(recipe, ['image', 'min_mean']) && stats && (
+          <button
+            className="button-secondary"
+            onClick={() => changeText((yaml) => addImageLimits(yaml, response!.imageLimits))}
+          >
+            {text.takeImageLimits}
+          </button>
+        )}
         <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
         <Explanation>{text.imageLimitsHint}</Explanation>
       </Card>

@@ -9,28 +9,27 @@ import { texts as printTexts } from './tools/text/i18n/index.ts'
 export type CheckKind = string
 
 export function CheckCards({
-  except,
+  unavailable = {},
   onChosen,
 }: {
-  /** The name of a kind of tool whose cards are left out. */
-  except?: string
+  /** Why the cards of a kind of tool cannot be chosen, by the name of that kind. */
+  unavailable?: Record<string, string>
   onChosen(kind: CheckKind): void
 }) {
   const { language } = useApp()
   const { loaded, installed } = useAddon('text')
   const obstacleTo = (kind: CheckKind) =>
     kind === 'print' && loaded && !installed ? printTexts[language].notInstalled : undefined
-  const cards = cardsIn(language).filter(({ kind }) => kind !== except)
   return (
     <div className="check-cards">
-      {cards.map(({ name, picture, title, example }) => (
-        <button key={name} type="button" onClick={() => onChosen(name)}>
+      {cardsIn(language).map(({ name, kind, picture, title, example }) => (
+        <button key={name} type="button" disabled={kind in unavailable} onClick={() => onChosen(name)}>
           <svg viewBox="0 0 96 56" aria-hidden="true">
             {Object.entries(picture).map(([role, path]) => (
               <path key={role} data-role={role} d={path} />
             ))}
           </svg>
-          <b>{title}</b> <span className="muted">{obstacleTo(name) ?? example}</span>
+          <b>{title}</b> <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
         </button>
       ))}
     </div>

@@ -11,6 +11,7 @@ import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.
 import { asCircle, circleCorners, circleIn, circleOutline, isCircle } from './circle.ts'
 import { cellsOf } from './grid.ts'
 import { GridHandle } from './GridHandle.tsx'
+import { PointerColour } from './PointerColour.tsx'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
 import { Ring } from './Ring.tsx'
 
@@ -51,6 +52,8 @@ interface Props {
   onRing(share: number): void
   /** With it, a tap within the selected shape picks that point of the image. */
   onPicked?(at: Point): void
+  /** Shows the colour under the pointer. */
+  showsColour?: boolean
   /** Without these, shapes can only be selected. source is as in Editing.change. */
   onChanged?(outline: Outline, source?: string): void
   onRemove?(): void
@@ -101,6 +104,7 @@ export function Drawing({
   ring,
   onRing,
   onPicked,
+  showsColour,
   onSelect,
   onDrawn,
   onPitch,
@@ -278,6 +282,7 @@ export function Drawing({
         />
       )}
       {editable && onPitch && <GridHandle shape={selected} {...{ viewport, onPitch }} />}
+      {showsColour && bitmap && <PointerColour {...{ bitmap, viewport }} />}
     </Stage>
   )
 }

@@ -22,6 +22,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { useAdmittedExamples } from './imageLimits.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
 import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
@@ -158,6 +159,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     ),
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
+  useAdmittedExamples(editing)
 
   const foot = (
     <div className="panel-foot">

@@ -21,16 +21,20 @@ interface Choice {
 
 const idOf = ({ region, value, view }: Choice) => region && JSON.stringify([region, value, view])
 
-/** Lists the numbers that were measured in the image that is shown. A region that is in several views has a choice for each view. */
-function measuredChoices({ recipe, tried, template }: Editing): Choice[] {
+/** Lists the numbers that the checks can measure, with those of the image that is shown. A region that is in several views has a choice for each view. */
+function measuredChoices({ recipe, tried, response, template }: Editing): Choice[] {
   const views = listAt(recipe, ['views']).map(String)
   return regionTexts(recipe, 'name').flatMap((name, i) => {
     const needsView = views.length > 1 && !textAt(recipe, ['regions', i, 'view'])
-    const numbers = resultsOf(tried, name).flatMap(({ name: region, values }) =>
-      values
-        .filter(({ number }) => number !== undefined)
-        .map((it): Choice => ({ region, value: it.name, reading: formatReading(it) })),
-    )
+    const numbers = resultsOf(tried, name).flatMap(({ name: region, tool, values }) => {
+      const measured = values.filter(({ number }) => number !== undefined)
+      // The whole image of a classifier has no tool.
+      const names = response?.tools[tool]?.numberNames ?? measured.map((it) => it.name)
+      return names.map((value): Choice => {
+        const found = measured.find((it) => it.name === value)
+        return { region, value, reading: found && formatReading(found) }
+      })
+    })
     if (!needsView) return numbers
     return views.flatMap((view) =>
       numbers.map((it) => ({

@@ -7,6 +7,8 @@ import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import { readTemplate } from './firstEdit.ts'
 import { texts } from './i18n/index.ts'
+import { hasOtherScenes, hasProposedImageLimits } from './imageLimits.ts'
+import { imageLimitsOf, updateImageLimits } from './imageLimits.ts'
 import { setTemplateOrigin } from './origin.ts'
 import { addReference, keyOf } from './recipe.ts'
 import { resize } from './resize.ts'
@@ -14,14 +16,16 @@ import { resize } from './resize.ts'
 /** Sets the template that is shown. onResized is called if the former template had another size. */
 export function ReferenceChooser({ onResized }: { onResized?(to: Size): void }) {
   const text = useTexts(texts)
-  const { name, template, change } = useEditing()
+  const { name, recipe, template, change } = useEditing()
   const { error, run } = useRequest()
   const take = async (image: TestImage) => {
     const [taken, size] = await readTemplate(template.key, image)
     const before = template.bitmap ?? size
+    const limits = hasProposedImageLimits(recipe) ? await imageLimitsOf(taken.file!) : {}
     change((edit) => {
       const templates = [...edit.templates.filter((old) => keyOf(old) !== template.key), taken]
-      const named = setTemplateOrigin(addReference(edit.yaml, size), taken)
+      const limited = updateImageLimits(edit.yaml, limits, hasOtherScenes(recipe))
+      const named = setTemplateOrigin(addReference(limited, size), taken)
       return { yaml: resize(named, template.key, template.keys, before, size), templates }
     })
     if (before.width !== size.width || before.height !== size.height) onResized?.(size)

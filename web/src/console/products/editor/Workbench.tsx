@@ -190,6 +190,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           ring={moves && !isLocated ? undefined : bench.ring}
           onRing={bench.setRing}
           onPicked={bench.pick}
+          showsColour={bench.showsColour}
           onChanged={readOnly || moves ? undefined : bench.reshape}
           onRemove={bench.box ? undefined : bench.remove}
           onPitch={bench.box ? undefined : bench.setPitch}

@@ -6,6 +6,7 @@ import { toTemplateFile } from '../try/formats.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { addImageLimits, imageLimitsOf } from './imageLimits.ts'
 import { setTemplateOrigin } from './origin.ts'
 import { addReference } from './recipe.ts'
 import { setValue } from './yamlEdit.ts'
@@ -30,7 +31,7 @@ export async function readTemplate(key: string, image: TestImage): Promise<[Temp
   return [{ name: file.name, file, optics, stamp: file.lastModified }, size]
 }
 
-/** The recipe of a new product, which has a template and no check yet. */
+/** The recipe of a new product, which has a template and image limits, and no check yet. */
 export async function firstEdit(
   name: string,
   file: File,
@@ -39,8 +40,9 @@ export async function firstEdit(
   const [read, size] = await readTemplate('part', { file })
   const template = { ...read, optics }
   const yaml = setValue('name: new\nbudget: 2s\nkeep: {pass: 1MB/s}\n', ['name'], name)
+  const limited = addImageLimits(addReference(yaml, size), await imageLimitsOf(read.file!))
   return {
-    yaml: setTemplateOrigin(addReference(yaml, size), template),
+    yaml: setTemplateOrigin(limited, template),
     templates: [template],
     models: [],
     base: 0,

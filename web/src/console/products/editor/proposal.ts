@@ -78,20 +78,26 @@ const patched = (yaml: string, path: Path, patch: Recipe): string =>
       : setValue(text, [...path, key], value)
   }, yaml)
 
-/** Where the proposed value of a setting at tools.NAME.KIND.KEY is noted. */
-const noteOf = (setting: Path) => setting.with(2, 'proposed')
+/** Where the proposed value of a setting at tools.NAME.KIND.KEY or image.KEY is noted. */
+const noteOf = (setting: Path) =>
+  setting[0] === 'image' ? setting.toSpliced(1, 0, 'proposed') : setting.with(2, 'proposed')
+
+const canBeProposed = (setting: Path) =>
+  setting[0] === 'image' ? setting.length === 2 : setting[0] === 'tools' && setting.length > 3
 
 /** Applies a proposal to the settings at tools.NAME.KIND, and marks these of their keys as proposed. */
 export function applyProposal(yaml: string, path: Path, patch: Recipe, marked: string[]): string {
   const text = patched(yaml, path, patch)
   const settings = valueAt(parseRecipe(text), path)
   // After the first proposal, a setting that the patch leaves alone may be a person's choice.
-  const isFirst = !valueAt(parseRecipe(yaml), noteOf(path))
+  const before = parseRecipe(yaml)!
+  const isFirst = !valueAt(before, noteOf(path))
   return marked.map(pathOfKey).reduce(
     (noted, key) => {
       const value = valueAt(settings, key)
-      const isNew = value !== undefined && (isFirst || valueAt(patch, key) !== undefined)
-      return isNew ? setValue(noted, [...noteOf(path), ...key], value) : noted
+      const isNew = isFirst || valueAt(patch, key) !== undefined
+      const isMarked = value !== undefined && (isNew || isProposed(before, [...path, ...key]))
+      return isMarked ? setValue(noted, [...noteOf(path), ...key], value) : noted
     },
     setValue(text, noteOf(path), {}),
   )
@@ -107,18 +113,18 @@ export const setProposed = (yaml: string, setting: Path, value: unknown) =>
 
 /** Removes a setting's mark, so that a typed value stays a person's choice even if it equals the proposed one. */
 export function unmark(yaml: string, setting: Path): string {
-  if (setting[0] !== 'tools' || setting.length < 4) return yaml
+  if (!canBeProposed(setting)) return yaml
   const note = noteOf(setting)
   if (valueAt(parseRecipe(yaml), note) === undefined) return yaml
   // The other end of a range keeps its mark, and therefore its position.
   return typeof note.at(-1) === 'number'
     ? setValue(yaml, note, 'typed')
-    : removeValue(yaml, note, 3)
+    : removeValue(yaml, note, setting[0] === 'image' ? 0 : 3)
 }
 
 /** Whether a setting still has the value that was proposed. */
 export function isProposed(recipe: Recipe, setting: Path): boolean {
-  if (setting[0] !== 'tools' || setting.length < 4) return false
+  if (!canBeProposed(setting)) return false
   const proposed = valueAt(recipe, noteOf(setting))
   return proposed !== undefined && String(proposed) === String(valueAt(recipe, setting))
 }

@@ -130,6 +130,7 @@ export function useBench() {
       isOn: isPicking,
       set: (isOn: boolean) => setPickingID(isOn ? selected?.id : undefined),
     },
+    showsColour: toolKind?.picks === 'colour',
     pick: isPicking ? pick : undefined,
     reshape: box ? reshapeBox : reshapeRegion,
     setPitch: (pitch: number[]) =>

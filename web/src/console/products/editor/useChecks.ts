@@ -151,7 +151,8 @@ export function useChecks(onAdded: (id: string) => void) {
     for (const key of picks && answers[picks] && !untouched.current.has(JSON.stringify(tool))
       ? proposed!
       : []) {
-      if (!isProposed(recipe, [...settings, key])) delete proposal.patch[key]
+      const isLimit = typeof proposal.patch[key] === 'number' // the colour's ranges are lists
+      if (isLimit && !isProposed(recipe, [...settings, key])) delete proposal.patch[key]
     }
     changeText((yaml) => {
       const isEdited = stateOf(parseRecipe(yaml) ?? {}, region) !== stateOf(recipe, region)

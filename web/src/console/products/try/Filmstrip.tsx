@@ -29,6 +29,8 @@ export interface Judged {
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
+  /** The image's mean brightness, and the image limits that would suit it. */
+  light?: { mean: number; limits: TryImageResponse['imageLimits'] }
 }
 
 export type Judge = (
@@ -53,19 +55,22 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
   const limit = wantsAll ? Infinity : atOnce
   const work = async (signal: AbortSignal) => {
     for (const image of images.slice(0, limit).filter((it) => !results.has(it))) {
-      const judgement = await judge!(image, signal).then(
-        (response) => response.judgement,
-        (error: unknown) => {
-          if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
-        },
-      )
+      const response = await judge!(image, signal).catch((error: unknown) => {
+        if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
+        return undefined
+      })
       signal.throwIfAborted()
+      const judgement = response?.judgement
       // oxlint-disable-next-line react/immutability -- a cache, whose growth setCount renders
       results.set(image, {
         image,
         verdict: parseVerdict(judgement?.verdict ?? ''),
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
+        light: judgement?.imageStats && {
+          mean: judgement.imageStats.mean,
+          limits: response!.imageLimits,
+        },
       })
       setCount((n) => n + 1)
     }

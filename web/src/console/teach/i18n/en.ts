@@ -129,7 +129,7 @@ export const en = {
     outlier: 'Unlike the others: empty fixture or bad part?',
     would_pass: 'Images like this would pass',
     same_part: 'Same part as another image',
-    other_light: 'Other lighting',
+    other_light: 'Unusual brightness or colour',
     another_size: 'Another image size',
   },
   arriving: 'Images are still arriving.',

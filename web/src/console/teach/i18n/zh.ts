@@ -116,7 +116,7 @@ export const zh: typeof en = {
     outlier: '与其他图像不同：空治具或不良品？',
     would_pass: '此类图像会被判为合格',
     same_part: '与另一张图像是同一工件',
-    other_light: '光照不同',
+    other_light: '亮度或颜色异常',
     another_size: '图像尺寸不同',
   },
   arriving: '图像仍在传入。',

@@ -32,5 +32,5 @@ export const words = {
     text: 'print',
     code: 'a code',
   }),
-  keys,
+  keys: byValue({ ...keys, 'caliper.min_contrast': 'threshold' }),
 }

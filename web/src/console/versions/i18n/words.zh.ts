@@ -29,5 +29,5 @@ export const words: typeof en = {
     text: '印字',
     code: '条码',
   },
-  keys,
+  keys: { ...keys, 'caliper.min_contrast': '阈值' },
 }

@@ -1,5 +1,6 @@
 // The forms in which a check's faults get the plant's names. See ADR 0152.
 import { X } from 'lucide-react'
+import { useLayoutEffect, useRef } from 'react'
 import { useApp } from '../../../../app/context.ts'
 import { languageTag, type Language } from '../../../../i18n/index.ts'
 import type { Fault } from '../../../../state/faults.ts'
@@ -46,6 +47,21 @@ function Name({ label, path, example }: { label: string; path: Path; example?: s
   )
 }
 
+/** Moves the question to the first of its places at which it covers the fewest handles. */
+function avoidHandles(question: HTMLElement) {
+  const handles = [...question.parentElement!.querySelectorAll('.handle')]
+  const coveredAt = (place: string) => {
+    question.dataset.place = place
+    const { left, right, top, bottom } = question.getBoundingClientRect()
+    return handles
+      .map((it) => it.getBoundingClientRect())
+      .filter((it) => it.right > left && it.left < right && it.bottom > top && it.top < bottom).length
+  }
+  const places = ['top-right', 'bottom-right', 'top-left']
+  const covered = places.map(coveredAt)
+  question.dataset.place = places[covered.indexOf(Math.min(...covered))]
+}
+
 /** Asks for the names in the page's language, while a check that was just added is selected. */
 export function FaultQuestion({ bench }: { bench: Bench }) {
   const { language } = useApp()
@@ -53,9 +69,11 @@ export function FaultQuestion({ bench }: { bench: Bench }) {
   const { kind, faults, labelPath } = useFaults(bench.tool)
   const { recipe, changeText } = useEditing()
   const { selected, checks } = bench
+  const question = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => void (question.current && avoidHandles(question.current)))
   if (!selected || selected.id !== checks.justAdded || faults.length === 0) return null
   return (
-    <div className="fault-question" role="group" aria-label={text.question}>
+    <div ref={question} className="fault-question" role="group" aria-label={text.question}>
       <div>
         <b>{text.question}</b>
         <IconButton title={text.close} Icon={X} onClick={checks.closeNaming} />

@@ -23,7 +23,8 @@ export const en = {
   noChecksWithoutAngle:
     'This part is found by its silhouette, which looks the same when the part is turned. A further check could therefore not follow the part. To add one, locate the part by its exact shape or hold it in a fixed position, and teach again.',
   noDimensionBySilhouette:
-    'A silhouette does not locate the part exactly enough to measure a dimension.',
+    'This part is found by its silhouette, which is not exact enough to measure a level, a circle or a dimension.',
+  notWithSilhouette: 'Not available with a silhouette',
   changeLocator: 'Change how the part is located',
   offerLocating: 'Locate a part that moves or turns',
   locator: 'Locating the part',
@@ -121,7 +122,7 @@ export const en = {
   plcValues: {
     hint: 'The PLC receives up to eight measured values with each verdict.',
     nothing:
-      'To send measured values to the PLC, add a check that measures, and show an image of a good part.',
+      'To send measured values to the PLC, add a check that measures.',
     position: (position: number) => `PLC value ${position}`,
     reading: (reading: string) => `This image: ${reading}`,
     unused: 'Not used',
@@ -132,6 +133,7 @@ export const en = {
   imageLimits: 'Image limits',
   imageLimitsHint:
     'An image beyond a limit cannot pass. This catches a dead light or a blurred lens.',
+  takeImageLimits: 'Take the brightness limits from this image',
   minMean: 'Lowest brightness, 0 to 255',
   maxMean: 'Highest brightness, 0 to 255',
   minContrast: 'Lowest contrast',

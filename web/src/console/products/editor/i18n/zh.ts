@@ -17,7 +17,8 @@ export const zh: typeof en = {
   cutOut: '只有完整图像才能判定，而此图像是裁剪出来的。',
   noChecksWithoutAngle:
     '此工件按轮廓定位，而它转动后轮廓不变，因此新增的检查项无法跟随工件。如需添加，请改为按精确形状定位或固定工件位置，然后重新示教。',
-  noDimensionBySilhouette: '按轮廓定位的精度不足以测量尺寸。',
+  noDimensionBySilhouette: '此零件按轮廓定位，其精度不足以测量液位、圆或尺寸。',
+  notWithSilhouette: '按轮廓定位时不可用',
   changeLocator: '更改工件的定位方式',
   offerLocating: '定位会移动或转动的工件',
   locator: '工件定位',
@@ -105,7 +106,7 @@ export const zh: typeof en = {
   plcNumberHint: 'PLC 按此编号选择产品。两个产品不能使用同一编号。',
   plcValues: {
     hint: 'PLC 随每个判定最多接收八个测量值。',
-    nothing: '要向 PLC 发送测量值，请添加带测量的检查项，并显示一张良品图像。',
+    nothing: '要向 PLC 发送测量值，请添加带测量的检查项。',
     position: (position) => `PLC 测量值 ${position}`,
     reading: (reading) => `当前图像：${reading}`,
     unused: '未使用',
@@ -115,6 +116,7 @@ export const zh: typeof en = {
   measured: (value) => `当前图像：${value}`,
   imageLimits: '图像限值',
   imageLimitsHint: '超出限值的图像不会判为合格，因此能发现光源故障或镜头失焦。',
+  takeImageLimits: '根据当前图像设置亮度限值',
   minMean: '最低亮度（0–255）',
   maxMean: '最高亮度（0–255）',
   minContrast: '最低对比度',

@@ -76,7 +76,7 @@ export default {
   Advanced: Ranges,
   hasConstants: true,
   picks: 'colour',
-  proposed: ['min', 'max'],
+  proposed: ['min', 'max', 'hue', 'saturation', 'brightness'],
   ringOf: (settings) => (valueAt(settings, ['ring']) ? ['ring'] : undefined),
   setLimit: (yaml, path, _, side, to) =>
     setValue(yaml, [...path, name, side], Math.max(0, Math.min(to, 100))),

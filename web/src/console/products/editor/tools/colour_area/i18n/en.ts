@@ -13,6 +13,8 @@ export const en = {
   pick: 'Pick the colour',
   picking: 'The highlighted pixels count. To choose another colour, click it within the box.',
   chosen: 'The highlighted pixels count.',
+  colourAt: ([hue, saturation, brightness]: number[]) =>
+    `Hue ${hue}°\nSaturation ${saturation} %\nBrightness ${brightness}`,
   onlyRing: 'Only within a ring',
   ring: 'Inner radius, as a share of the outer',
   ranges: {

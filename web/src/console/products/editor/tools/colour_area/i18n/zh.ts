@@ -14,6 +14,8 @@ export const zh: typeof en = {
   pick: '拾取颜色',
   picking: '高亮的像素计入面积。如需选择其他颜色，请在方框内点击该颜色。',
   chosen: '高亮的像素计入面积。',
+  colourAt: ([hue, saturation, brightness]) =>
+    `色相 ${hue}°\n饱和度 ${saturation}%\n亮度 ${brightness}`,
   onlyRing: '仅限圆环内',
   ring: '内半径与外半径之比',
   ranges: {
