@@ -131,6 +131,8 @@ type RecipeChange struct {
 	Base       int
 	By, Reason string
 	Override   bool // Override asks to make the change even if the release checks object. See draft.ReleaseRequest.
+	// Accept names the bad images that the change may newly miss. See draft.ReleaseRequest.
+	Accept []string
 }
 
 // RecipeRequest asks to roll a recipe back, or to take it out of use.

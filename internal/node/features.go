@@ -80,6 +80,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Sets:        sets,
 		Calibration: n.bindings.CalibrationOfResult,
 		WouldStop:   n.bindings.WouldStop,
+
+		CountedVerdict: collection.CountedVerdict(n.models.Repository()),
 	})
 	n.onClose(func(context.Context) error {
 		trials.Close()

@@ -3,12 +3,14 @@ import {
   failsTooOften,
   formatDateAndClock,
   formatPercent,
+  hasOwnPlace,
   imageTitle,
   inZoneOf,
   isDimension,
   partsPerMinute,
   placeEvents,
 } from '../src/line/format.ts'
+import type { Recipe } from '../src/wire.gen.ts'
 
 test('a share is never rounded to none or to all', () => {
   expect([null, 0, 0.0001, 0.9721, 0.9999, 1].map(formatPercent)).toEqual([
@@ -72,4 +74,14 @@ test('an event stands at its time, or before the next sample', () => {
     [1, 1],
   ])
   expect(inZoneOf('2026-12-30T22:00:00+08:00', at('17:30'))).toBe('2026-12-31 01:30')
+})
+
+test('the defect map leaves out the faults of a whole box', () => {
+  const classes = ['below_limit', 'edge_not_found', 'code_unread', 'no_cap', 'missing', 'scratch']
+  const placed = (rule: object) => {
+    const recipe = { classifierClasses: ['no_cap'], classes: { screw: rule }, tools: {} }
+    return classes.filter((name) => hasOwnPlace(name, recipe as unknown as Recipe))
+  }
+  expect(placed({})).toEqual(['missing', 'scratch'])
+  expect(placed({ expect: { min: 4, max: 4 } })).toEqual(['scratch'])
 })

@@ -11,24 +11,19 @@ const report = {
 
 // An admin who accepts a missed defect must not override a release rule without knowing.
 test.each([
-  { byRule: false, accepted: 'any', named: [['a']], overrides: [false, true] },
-  { byRule: false, accepted: [], named: [['a']], overrides: [false] },
-  { byRule: true, accepted: 'any', named: [['a']], overrides: [false] },
-  { byRule: true, accepted: ['a'], named: [['a']], overrides: [false] },
-  { byRule: false, accepted: ['a', 'b'], named: [['a']], overrides: [false, true] },
-  { byRule: false, accepted: ['a'], named: [['b']], overrides: [false] },
-  { byRule: false, accepted: ['a'], named: [['a'], []], overrides: [false] },
+  { byRule: false, accepted: 'any', waivers: [{}, { override: true }] },
+  { byRule: true, accepted: 'any', waivers: [{}] },
+  { byRule: false, accepted: [], waivers: [{ accept: [] }] },
+  { byRule: false, accepted: ['a'], waivers: [{ accept: ['a'] }] },
+  { byRule: true, accepted: ['a'], waivers: [{ accept: ['a'] }] },
 ])(
   'a refused save is overridden only as accepted: %j',
-  async ({ byRule, accepted, named, overrides }) => {
+  async ({ byRule, accepted, waivers }) => {
     const held = { draft: '0123456789ab', byRule, lost: 1 }
-    const sent: boolean[] = []
+    const sent: object[] = []
     vi.stubGlobal('fetch', async (_: string, init: { body: string }) => {
-      if (!init.body) {
-        return Response.json({ objections: named.map((items) => ({ items })), pendingTestSets: [] })
-      }
-      const { override } = JSON.parse(init.body) as { override: boolean }
-      sent.push(override)
+      const { override, accept } = JSON.parse(init.body) as { override?: boolean; accept?: string[] }
+      sent.push({ override, accept })
       return override
         ? Response.json({ revision: 2 })
         : Response.json({ message: 'refused', held }, { status: 409 })
@@ -39,10 +34,10 @@ test.each([
       by: 'eve',
       reason: 'why',
     }
-    const outcome = await releaseWith(accepted as Consent, (override) =>
-      saveThresholds(report, { ...change, override }),
+    const outcome = await releaseWith(accepted as Consent, (waiver) =>
+      saveThresholds(report, { ...change, ...waiver }),
     ).catch((error: unknown) => error)
-    expect(sent).toEqual(overrides)
-    expect(outcome).toMatchObject(overrides.includes(true) ? { revision: 2 } : { gateError: held })
+    expect(sent).toEqual(waivers)
+    expect(outcome).toMatchObject(waivers.length > 1 ? { revision: 2 } : { gateError: held })
   },
 )

@@ -144,6 +144,7 @@ var sourceNames = map[assayv1.ScoreSource]string{
 func printSummary(a *cli.App, s *assayv1.CollectionSummary) error {
 	fmt.Fprintf(a.Out, "%d images: %d could not be judged, and %d have no label.\n",
 		s.GetImages(), s.GetNotJudged(), s.GetUnlabelled())
+	fmt.Fprintln(a.Out, cli.FormatMistakes(nil, s.GetMistakes()))
 	if s.GetToCollect() > 0 {
 		fmt.Fprintf(a.Out, "The next %d parts will be collected.\n", s.GetToCollect())
 	}

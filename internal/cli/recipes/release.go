@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -80,8 +82,10 @@ func releaseCommand(a *cli.App) *cobra.Command {
 		Short: "Make a draft active on all nodes",
 		Long: "Make a draft active on all nodes. Its recipes and model versions are activated together, or not at\n" +
 			"all. DRAFT is an id from 'assay drafts', a recipe file, or MODEL@VERSION.\n\n" +
-			"The gate blocks a draft that would pass a confirmed defect. If the active revision has a release\n" +
-			"rule, the draft also needs a report from 'assay replay' that meets the rule. See\n" +
+			"The gate blocks a draft that would pass a confirmed defect. The command then prints the misses and\n" +
+			"false calls before and after the draft, and lists the newly missed images. If the gain is worth it,\n" +
+			"name each of them with --accept. If the active revision has a release rule, the draft also needs a\n" +
+			"report from 'assay replay' that meets the rule, whatever you accept. See\n" +
 			"docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes release 3f9a1c07be42 --reason \"fewer false calls on the new lot\"",
 		Args:    cli.Args(1, 1, "one draft"),
@@ -101,6 +105,11 @@ func releaseCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			resp, err := assayv1.NewDraftServiceClient(conn).ReleaseDraft(ctx, req)
+			if status.Code(err) == codes.FailedPrecondition && !a.JSON {
+				// If this call fails, the refusal below still says what to do.
+				check, _ := assayv1.NewDraftServiceClient(conn).CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: req.GetId()})
+				cli.PrintTradeOff(ctx, a.Out, conn, req.GetId(), check.GetObjections())
+			}
 			if err != nil {
 				return a.WrapError("release", err)
 			}
@@ -117,6 +126,8 @@ func releaseCommand(a *cli.App) *cobra.Command {
 	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
 	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
+	flags.StringArrayVar(&req.Accept, "accept", nil,
+		"accept that the draft newly misses the bad `IMAGE`, given by its name or id; repeat the flag for each image")
 	return cmd
 }
 

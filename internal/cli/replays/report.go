@@ -152,9 +152,9 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 // than returned, because the rest of the report is still useful.
 func (s *session) printCheck(ctx context.Context, draft string) {
 	out := s.app.Out
-	ctx, cancel := cli.CallContext(ctx)
+	call, cancel := cli.CallContext(ctx)
 	defer cancel()
-	check, err := assayv1.NewDraftServiceClient(s.conn).CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: draft})
+	check, err := assayv1.NewDraftServiceClient(s.conn).CheckDraft(call, &assayv1.CheckDraftRequest{Id: draft})
 	pending := cli.Sanitize(strings.Join(check.GetPendingTestSets(), ", "))
 	switch {
 	case err != nil:
@@ -179,6 +179,7 @@ func (s *session) printCheck(ctx context.Context, draft string) {
 	if pending != "" {
 		fmt.Fprintf(out, "  a release first replays these test sets: %s\n", pending)
 	}
+	cli.PrintTradeOff(ctx, out, s.conn, draft, check.GetObjections())
 	if remedy := check.GetRemedy(); remedy != "" {
 		fmt.Fprintf(out, "Next: %s\n", cli.OneLine(remedy))
 		return

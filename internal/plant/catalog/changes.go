@@ -24,7 +24,7 @@ func (c *Catalog) ApplyRecipe(
 	if err != nil {
 		return active, false, err
 	}
-	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
+	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override, Accept: req.Accept}
 	return c.releaseRecipe(ctx, d.Recipes[0].Name, releaseAttempt{draft: d, ReleaseRequest: request})
 }
 

@@ -434,7 +434,7 @@ func (c *Catalog) commit(
 	for i := range changes {
 		changes[i].Draft = r.draft.ID
 		changes[i].Rollback = r.rollback
-		changes[i].Override = len(result.Objections) > 0
+		changes[i].Override = len(result.Objections)+len(result.Accepted) > 0
 		changes[i].Detail = result.AuditDetail()
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)

@@ -149,6 +149,9 @@ type ReleaseRequest struct {
 	By, Reason string
 	// Override makes the draft active even if it fails the release checks. Only an admin may override a ReleaseRule.
 	Override bool
+	// Accept names the bad images that the draft may newly miss, each by its test item's ID or by an unambiguous name.
+	// The consent holds for this request only. It lifts no other objection, and a ReleaseRule still counts the images.
+	Accept []string
 	// Unattended is true if no person made the request, for example when a recipe file was edited. Such a request is
 	// always blocked if the recipe has a ReleaseRule.
 	Unattended bool
@@ -195,6 +198,8 @@ type Objection struct {
 	Report, TestSet string
 	// Items lists the IDs of the test items whose defects would pass. It is empty for any other cause.
 	Items []string
+	// ItemNames has the serial or the file name of each of Items.
+	ItemNames []string
 }
 
 // GateResult is the outcome of the checks that a draft must pass to become active. It comes from a dry run or from a
@@ -202,6 +207,8 @@ type Objection struct {
 type GateResult struct {
 	// Objections lists the failed checks. After a successful release, these are the checks that were overridden.
 	Objections []Objection
+	// Accepted has a sentence for each recipe that names the newly missed images which ReleaseRequest.Accept covers.
+	Accepted []string
 	Reports    []string // Reports lists the IDs of the replays on which the result is based.
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no
 	// longer stored.
@@ -222,6 +229,9 @@ func (r GateResult) AuditDetail() string {
 	}
 	for _, objection := range r.Objections {
 		parts = append(parts, "overridden: "+objection.Text)
+	}
+	for _, images := range r.Accepted {
+		parts = append(parts, "accepted: "+images)
 	}
 	for _, gap := range r.Unchecked {
 		parts = append(parts, "not checked: "+gap.Text)

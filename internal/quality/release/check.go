@@ -37,6 +37,7 @@ type check struct {
 	unchecked []inspection.Problem
 	pending   []string // pending lists the test sets that a dry run skipped because they have no up-to-date report.
 	stopping  []string // stopping names the edited recipes with which some camera could no longer pass any part.
+	accepted  []string // See draft.GateResult.Accepted.
 	lost      int
 	notes     []inspection.Problem
 

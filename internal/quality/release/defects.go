@@ -20,21 +20,68 @@ const maxNamed = 5
 // losses lists the defective images that an edited recipe handles worse than the active recipe. It also lists images
 // that could not be tested.
 type losses struct {
-	passed []string // passed lists the defective images that pass only with the edited recipe.
-	// dropped lists the images on which the edited recipe misses a confirmed defect, but still reports some other
-	// defect.
-	dropped []string
+	passed lostImages // passed lists the defective images that pass only with the edited recipe.
+	// dropped lists the images on which the edited recipe misses a marked defect, but still reports some other defect.
+	dropped lostImages
+	// otherReason is like dropped, but for the images that are only labelled bad as a whole. Nobody has said whether the
+	// fault that the active recipe reports is the real one.
+	otherReason lostImages
 	// refused lists the images on which the active recipe finds a defect, but the edited recipe gives UNDETERMINED.
-	refused  []string
-	unjudged []string
-	missing  []string // missing lists the images that are no longer stored.
+	refused  lostImages
+	unjudged lostImages
+	missing  lostImages // missing lists the images that are no longer stored.
+}
 
-	passedItems, droppedItems []string // the test items' IDs for the names in passed and dropped
+// lostImage is an image of a test set to which the gate objects.
+type lostImage struct {
+	id   string // the test item's ID
+	name string // the part's serial, or else the file's name
+}
+
+type lostImages []lostImage
+
+func (l lostImages) ids() (ids []string) {
+	for _, im := range l {
+		ids = append(ids, im.id)
+	}
+	return ids
+}
+
+func (l lostImages) names() (names []string) {
+	for _, im := range l {
+		names = append(names, im.name)
+	}
+	return names
+}
+
+// accept takes the images that a person has accepted out of the given lists, and returns them. A name counts only if
+// just one of the images has it, because several views of a part share its serial, and the person may have seen only
+// one of them.
+func accept(consent []string, lists ...*lostImages) (accepted lostImages) {
+	withName := map[string]int{}
+	for _, list := range lists {
+		for _, im := range *list {
+			withName[im.name]++
+		}
+	}
+	for _, list := range lists {
+		var rest lostImages
+		for _, im := range *list {
+			if slices.Contains(consent, im.id) || withName[im.name] == 1 && slices.Contains(consent, im.name) {
+				accepted = append(accepted, im)
+			} else {
+				rest = append(rest, im)
+			}
+		}
+		*list = rest
+	}
+	return accepted
 }
 
 // add classifies a defective image, given the boxes of its confirmed defects.
 func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
-	name := cmp.Or(im.Serial, im.Name())
+	lost := lostImage{id: im.Item, name: cmp.Or(im.Serial, im.Name())}
+	isMarked := len(confirmed)+len(im.Decided.Confirmed) > 0 || inspection.IsCodeFault(im.Class)
 	dropped := func(b inspection.Box) bool {
 		// Decide whether auxiliary checks, such as a code reader, count as finding this defect. They do if the defect
 		// came from such a check, or if the baseline's models miss it. Otherwise the draft must find it with a model.
@@ -47,18 +94,20 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	}
 	switch {
 	case im.State == replay.ImageMissing:
-		l.missing = append(l.missing, name)
+		l.missing = append(l.missing, lost)
 	case im.Draft == nil:
-		l.unjudged = append(l.unjudged, name)
+		l.unjudged = append(l.unjudged, lost)
 	case im.Lost():
-		l.passed = append(l.passed, name)
-		l.passedItems = append(l.passedItems, im.Item)
+		l.passed = append(l.passed, lost)
 	case im.Baseline == nil || im.Baseline.Verdict == inspection.Pass || refuses(im.Baseline):
 	case refuses(im.Draft):
-		l.refused = append(l.refused, name)
+		l.refused = append(l.refused, lost)
 	case slices.ContainsFunc(confirmed, dropped), dropsCharacteristic(im, confirmed):
-		l.dropped = append(l.dropped, name)
-		l.droppedItems = append(l.droppedItems, im.Item)
+		if isMarked {
+			l.dropped = append(l.dropped, lost)
+		} else {
+			l.otherReason = append(l.otherReason, lost)
+		}
 	}
 }
 
@@ -125,23 +174,37 @@ func (c *check) confirmedDefects(
 			l.add(im, boxes[im.Item])
 		}
 	}
-	c.lost += len(l.passed) + len(l.dropped)
-	lostItems := map[draft.ObjectionCause][]string{
-		draft.ObjectionPassesDefects:  l.passedItems,
-		draft.ObjectionCallsElsewhere: l.droppedItems,
+	c.objectToLosses(l, r, rule)
+	return nil
+}
+
+// objectToLosses records the objections to the losses in report r, except for the images that the request accepts.
+func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.ReleaseRule) {
+	// The rule's limit is checked before any image is accepted, so that a consent cannot get a draft under the limit.
+	breaksRule := rule != nil && len(l.passed) > rule.MaxEscapes
+	acceptable := []*lostImages{&l.dropped, &l.otherReason}
+	if !breaksRule {
+		acceptable = append(acceptable, &l.passed)
 	}
+	c.recordAccepted(accept(c.release.Accept, acceptable...))
+	c.lost += len(l.passed) + len(l.dropped) + len(l.otherReason)
+
 	// The text of p is the verb of the sentence, and the defects are its object.
-	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, names []string, note string) {
-		if len(names) > 0 {
-			end := fmt.Sprintf("%s, see 'assay replay show %s'", note, r.ID)
-			o := c.object(k, cause, evidence{r, len(names)}, p)
-			o.Items = lostItems[cause]
-			o.summary += " " + countDefects(len(names)) + end
-			o.Text += " " + nameDefects(names) + end
+	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, images lostImages, note string) {
+		if len(images) == 0 {
+			return
+		}
+		end := fmt.Sprintf("%s, see 'assay replay show %s'", note, r.ID)
+		o := c.object(k, cause, evidence{r, len(images)}, p)
+		o.summary += " " + countDefects(len(images)) + end
+		o.Text += " " + nameDefects(images.names()) + end
+		if cause == draft.ObjectionPassesDefects || cause == draft.ObjectionCallsElsewhere {
+			o.Items = images.ids()
+			o.ItemNames = images.names()
 		}
 	}
 	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "would pass")
-	if rule != nil && len(l.passed) > rule.MaxEscapes {
+	if breaksRule {
 		passes = passes.Prefixed(fmt.Sprintf("allows %d escapes, and ", rule.MaxEscapes))
 		object(failsRule, draft.ObjectionPassesDefects, passes, l.passed, "")
 	} else {
@@ -150,17 +213,36 @@ func (c *check) confirmedDefects(
 	drops := inspection.Problemf("GATE_CALLS_ELSEWHERE", "would pass")
 	object(passesDefects, draft.ObjectionCallsElsewhere, drops, l.dropped,
 		" on a part without the image's other defects")
+	if n := len(l.otherReason); n > 0 {
+		p := inspection.Problemf("GATE_OTHER_REASON", "still stops some bad images (%d), but no longer reports a "+
+			"fault that the active revision reports there, and nobody has marked which fault is the real one", n)
+		o := c.object(passesDefects, draft.ObjectionCallsElsewhere, evidence{r, n}, p)
+		o.Items = l.otherReason.ids()
+		o.ItemNames = l.otherReason.names()
+		o.Text += " (" + firstNames(o.ItemNames) + ")"
+	}
 	refused := inspection.Problemf("GATE_REFUSES_IMAGES", "would no longer find")
 	object(passesDefects, draft.ObjectionRefusesImages, refused, l.refused, ", because it refuses the image")
 	unjudged := inspection.Problemf("GATE_NOT_JUDGED", "could not judge")
 	object(passesDefects, draft.ObjectionNotJudged, unjudged, l.unjudged, "")
-	if len(l.missing) > 0 {
-		gone := inspection.Problemf("GATE_IMAGES_GONE", "has no image of %s", nameDefects(l.missing)).
-			With("count", len(l.missing)).
-			With("parts", firstNames(l.missing))
+	if names := l.missing.names(); len(names) > 0 {
+		gone := inspection.Problemf("GATE_IMAGES_GONE", "has no image of %s", nameDefects(names)).
+			With("count", len(names)).
+			With("parts", firstNames(names))
 		c.unchecked = append(c.unchecked, c.about(gone))
 	}
-	return nil
+}
+
+// recordAccepted notes the accepted images for the audit log. Unlike a message, the log names every one of them.
+func (c *check) recordAccepted(images lostImages) {
+	if len(images) == 0 {
+		return
+	}
+	var names []string
+	for _, im := range images {
+		names = append(names, fmt.Sprintf("%s (%s)", im.name, im.id))
+	}
+	c.accepted = append(c.accepted, "recipe "+c.request.Recipe()+" may miss "+strings.Join(names, ", "))
 }
 
 func countDefects(n int) string {

@@ -1,6 +1,8 @@
 package release
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -27,7 +29,7 @@ func TestToolWithoutAModelDoesNotStandInForOne(t *testing.T) {
 	} {
 		var l losses
 		im := replay.ReplayImage{Truth: inspection.TruthDefective, Baseline: c.baseline, Draft: failing(dark)}
-		if l.add(im, c.confirmed); len(l.dropped) != c.dropped {
+		if l.add(im, c.confirmed); len(l.dropped)+len(l.otherReason) != c.dropped {
 			t.Errorf("%s: got %+v, want %d dropped", name, l, c.dropped)
 		}
 	}
@@ -58,8 +60,50 @@ func TestOneValueDoesNotStandInForAnother(t *testing.T) {
 		im.Baseline = failing("rim", "diameter", "deviation")
 		im.Decided.Confirmed = c.confirmed
 		var l losses
-		if l.add(im, nil); len(l.dropped) != c.dropped {
+		if l.add(im, nil); len(l.dropped)+len(l.otherReason) != c.dropped {
 			t.Errorf("%s: got %+v, want %d dropped", name, l, c.dropped)
 		}
+	}
+}
+
+func TestOnlyAMarkedDefectIsCalledConfirmed(t *testing.T) {
+	failing := func(value string) *inspection.Judgement {
+		d := inspection.Defect{Called: true, Box: confirmed, Value: &inspection.Value{Name: value}}
+		return &inspection.Judgement{Verdict: inspection.Fail, Defects: []inspection.Defect{d}}
+	}
+	for name, c := range map[string]struct {
+		boxes   []inspection.Box
+		decided []inspection.Characteristic
+		want    inspection.ProblemCode
+	}{
+		"only a label":      {nil, nil, "GATE_OTHER_REASON"},
+		"a box":             {[]inspection.Box{confirmed}, nil, "GATE_CALLS_ELSEWHERE"},
+		"a confirmed value": {nil, []inspection.Characteristic{{Value: "level"}}, "GATE_CALLS_ELSEWHERE"},
+	} {
+		im := replay.ReplayImage{Item: "a", Truth: inspection.TruthDefective}
+		im.Baseline = failing("level")
+		im.Draft = failing("area")
+		im.Decided.Confirmed = c.decided
+		var l losses
+		l.add(im, c.boxes)
+		var gate check
+		gate.objectToLosses(l, replay.Replay{}, nil)
+		if len(gate.objections) != 1 {
+			t.Fatalf("%s: got %+v, want one objection", name, gate.objections)
+		}
+		o := gate.objections[0]
+		saysConfirmed := strings.Contains(o.Text, "confirmed defect")
+		if o.Code != c.want || saysConfirmed != (c.want == "GATE_CALLS_ELSEWHERE") || len(o.Items) != 1 {
+			t.Errorf("%s: got %+v, want %s with its image", name, o, c.want)
+		}
+	}
+}
+
+func TestSharedNameAcceptsNoImage(t *testing.T) {
+	passed := lostImages{{id: "top", name: "S-1"}, {id: "other", name: "S-2"}}
+	dropped := lostImages{{id: "side", name: "S-1"}}
+	accepted := accept([]string{"S-1", "S-2"}, &passed, &dropped)
+	if got := fmt.Sprint(accepted.ids(), passed.ids(), dropped.ids()); got != "[other] [top] [side]" {
+		t.Errorf("got the accepted, passed and dropped images %s, want only S-2 accepted", got)
 	}
 }

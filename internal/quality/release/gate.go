@@ -89,7 +89,7 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 // any test set that has no up-to-date report, and waits for the result.
 //
 // req.Override forces the release. Some objections can be overridden only by an admin, and give other callers
-// ErrForbidden.
+// ErrForbidden. req.Accept lifts only the objections to the newly missed images that it names (ADR 0177).
 func (g *Gate) Check(
 	ctx context.Context,
 	d draft.Draft,
@@ -149,6 +149,7 @@ func (g *Gate) DryRun(
 
 func (c *check) result() draft.GateResult {
 	r := draft.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked, Notes: c.notes}
+	r.Accepted = c.accepted
 	for _, o := range c.objections {
 		r.Objections = append(r.Objections, o.Objection)
 	}
@@ -194,6 +195,11 @@ func (c *check) remedy() string {
 	case needsReport:
 		return fmt.Sprintf("run 'assay replay %s', and then %s'", c.draft.ID, release)
 	case passesDefects:
+		isAcceptable := func(o objection) bool { return len(o.Items) > 0 }
+		if slices.ContainsFunc(c.objections, isAcceptable) {
+			return "correct the change, or accept each image with " + release + " --accept IMAGE'. " +
+				"Other objections need --override"
+		}
 		return "correct the change, or accept that with " + release + " --override'"
 	case needsApprover:
 	}

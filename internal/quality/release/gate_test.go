@@ -64,13 +64,17 @@ func (p *plant) Items(_ context.Context, name string, _ ...string) (testset.Set,
 	if !ok && name != "cups" {
 		return testset.Set{}, nil, inspection.ErrNotFound
 	}
+	var items []inspection.TestItem
+	for i := range o.defects + 1 {
+		items = append(items, inspection.TestItem{ID: fmt.Sprint("item-", i), Boxes: []inspection.Box{confirmed}})
+	}
 	return testset.Set{
 		Name:         name,
 		Recipe:       "cups",
 		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
 		Digest:       fmt.Sprint(o.defects, o.good),
 		DefectDigest: fmt.Sprint(o.defects),
-	}, []inspection.TestItem{{ID: "item", Boxes: []inspection.Box{confirmed}}}, nil
+	}, items, nil
 }
 
 func (p *plant) List(context.Context, replay.Query) ([]replay.Replay, error) {
@@ -112,7 +116,7 @@ func (p *plant) Images(
 		var all []replay.ReplayImage
 		add := func(n int, im replay.ReplayImage) {
 			for range n {
-				im.Item = "item"
+				im.Item = fmt.Sprint("item-", len(all))
 				im.Serial = fmt.Sprint("S-", len(all))
 				all = append(all, im)
 			}
@@ -300,6 +304,56 @@ func TestWhoMayRelease(t *testing.T) {
 		result, err := p.check(t, c.rule, c.who, c.release)
 		if !errors.Is(err, c.want) || len(result.Objections) != c.overridden {
 			t.Errorf("%s: got %+v, %v; want %v and %d overridden", name, result, err, c.want, c.overridden)
+		}
+	}
+}
+
+func TestAcceptLiftsOnlyTheObjectionToItsImages(t *testing.T) {
+	twoLost := outcome{defects: 3, good: 9, escapes: 2, lost: 2}
+	oneAllowed := &inspection.ReleaseRule{MaxEscapes: 1, MaxFalseCalls: 1}
+	twoAllowed := &inspection.ReleaseRule{MaxEscapes: 2, MaxFalseCalls: 0.05}
+	secondPerson := &inspection.ReleaseRule{MaxEscapes: 2, MaxFalseCalls: 1, OtherApprover: true}
+	ann := access.Principal{Name: "ann", Role: access.Admin}
+	for name, c := range map[string]struct {
+		rule   *inspection.ReleaseRule
+		set    outcome
+		who    access.Principal
+		accept string
+		want   string // want is a substring of the expected refusal. It is empty if the draft may be released.
+	}{
+		"no image":               {nil, twoLost, bob, "", "--accept IMAGE"},
+		"one of two":             {nil, twoLost, bob, "item-0", "would pass 1 confirmed defect (S-1)"},
+		"other images":           {nil, twoLost, bob, "item-2 S-9", "would pass 2 confirmed defects"},
+		"by id and by name":      {nil, twoLost, bob, "item-0 S-1", ""},
+		"a defect elsewhere":     {nil, outcome{defects: 3, lost: 1, dropped: 1}, bob, "S-0 S-1", ""},
+		"a refused image":        {nil, outcome{defects: 3, lost: 1, refused: 1}, bob, "S-0 S-1", "no longer find 1"},
+		"an unjudged image":      {nil, outcome{defects: 3, lost: 1, unjudged: 1}, bob, "S-0 S-1", "could not judge 1"},
+		"a slow draft":           {nil, outcome{defects: 3, lost: 2, draftMs: 3000}, bob, "S-0 S-1", "median time"},
+		"within the rule":        {twoAllowed, twoLost, bob, "S-0 S-1", ""},
+		"beyond the rule":        {oneAllowed, twoLost, ann, "S-0 S-1", "allows 1 escapes, and would pass 2"},
+		"down to the rule":       {oneAllowed, twoLost, bob, "S-0", "allows 1 escapes, and would pass 2"},
+		"beside an older escape": {twoAllowed, outcome{defects: 3, good: 9, escapes: 3, lost: 2}, bob, "S-0 S-1", "has 3"},
+		"the rule's false calls": {
+			twoAllowed, outcome{defects: 3, good: 9, falseCalls: 1, escapes: 2, lost: 2}, bob, "S-0 S-1", "5% false",
+		},
+		"the author":        {secondPerson, twoLost, ann, "S-0 S-1", "needs another approver"},
+		"the second person": {secondPerson, twoLost, bob, "S-0 S-1", ""},
+	} {
+		p := &plant{sets: map[string]outcome{"cups": c.set}}
+		p.replay(t, "cups")
+		result, err := p.check(t, c.rule, c.who, draft.ReleaseRequest{Accept: strings.Fields(c.accept)})
+		if c.want != "" {
+			if !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
+			}
+			continue
+		}
+		audited := result.AuditDetail()
+		if err != nil || !strings.Contains(audited, "S-0 (item-0)") || !strings.Contains(audited, "S-1 (item-1)") {
+			t.Errorf("%s: got %q, %v; want a release that records both images", name, audited, err)
+		}
+		if _, err := p.check(t, c.rule, c.who, draft.ReleaseRequest{}); !errors.Is(err, inspection.ErrRefused) {
+			t.Errorf("%s: got %v for the next request, want a refusal, because a consent is not kept", name, err)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (s *Service) reducedItems(ctx context.Context, req Request) ([]reducedGroup
 			j := result.Primary()
 			key = [4]string{j.Recipe.Digest, j.Model.Digest, it.Frame.View, it.Frame.Reference}
 		}
-		groups[key] = reducedGroup{frames: groups[key].frames + 1, example: imageOfItem(it)}
+		groups[key] = reducedGroup{frames: groups[key].frames + 1, example: ImageOfItem(it)}
 	}
 	return slices.Collect(maps.Values(groups)), err
 }

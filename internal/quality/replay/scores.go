@@ -61,7 +61,7 @@ func (s *Service) KeptScores(ctx context.Context, req Request) (out Scores, _ er
 	}
 	out.Images = make(map[string]ReplayImage, len(req.Items))
 	for _, it := range req.Items {
-		im := known.apply(imageOfItem(it))
+		im := known.apply(ImageOfItem(it))
 		// The cause may have passed, for example because a node is back or an add-on was installed.
 		isUnjudged := im.Draft == nil || im.Draft.Verdict == inspection.Undetermined
 		if im.State == ImageOpen || isUnjudged && isOld[it.ID] {

@@ -45,7 +45,7 @@ func (s *Service) addItems(ctx context.Context, r Replay, items []inspection.Tes
 	for total := 0; ; total += pageSize {
 		var page []ReplayImage
 		for _, it := range items[total:min(total+pageSize, len(items))] {
-			page = append(page, known.apply(imageOfItem(it)))
+			page = append(page, known.apply(ImageOfItem(it)))
 		}
 		if total+pageSize >= len(items) {
 			return s.deps.Store.AddReplayImages(ctx, id, total, page, "")
@@ -135,7 +135,8 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 	}
 }
 
-func imageOfItem(it inspection.TestItem) ReplayImage {
+// ImageOfItem returns a test image in the form in which a replay judges it.
+func ImageOfItem(it inspection.TestItem) ReplayImage {
 	im := imageOfFrame(it.Frame, it.Image)
 	im.Serial = cmp.Or(it.Serial, im.Serial)
 	im.Result = it.Result

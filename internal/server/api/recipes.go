@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"bytes"
 	"context"
 	"fmt"
@@ -119,6 +120,11 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	}
 	if st.Revision.Number != 0 {
 		out.Revision = proto.FromRevision(st.Revision)
+	}
+	for _, tool := range r.ModelTools() {
+		for _, class := range cmp.Or(r.Tool(tool).Classifier, &inspection.ClassifierRules{}).Classes {
+			out.ClassifierClasses = append(out.ClassifierClasses, class.Name)
+		}
 	}
 	for _, g := range r.Regions {
 		region := &assayv1.Region{

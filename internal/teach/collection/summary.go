@@ -20,6 +20,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Model:       proto.FromModelRef(r.version.Model),
 		Images:      proto.FromInt(len(r.images)),
 		Counts:      countBySource(r.parts()),
+		Mistakes:    r.mistakes(),
 		Problem:     r.problem,
 		Relabelled:  r.relabelled(),
 		RefusedGood: proto.FromInt(len(r.refused(inspection.TruthGood))),

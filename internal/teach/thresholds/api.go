@@ -148,6 +148,7 @@ func toThresholdChange(m *assayv1.SaveThresholdsRequest) Change {
 		Reason:      m.GetReason(),
 		DryRun:      m.GetDryRun(),
 		Override:    m.GetOverride(),
+		Accept:      m.GetAccept(),
 		To: inspection.Thresholds{
 			ReviewAt: m.GetThresholds().GetReviewAt(),
 			RejectAt: m.GetThresholds().GetRejectAt(),

@@ -57,6 +57,7 @@ func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
 		By:        c.By,
 		Reason:    what + ": " + c.Reason,
 		Override:  c.Override,
+		Accept:    c.Accept,
 	})
 	if err == nil {
 		out.Revision = active.Number

@@ -65,6 +65,8 @@ type Change struct {
 	By, Reason  string
 	DryRun      bool // only check that the edit is possible
 	Override    bool // Override applies the change even if it fails the checks that protect production.
+	// Accept names the bad images that the change may newly miss. See draft.ReleaseRequest.
+	Accept []string
 }
 
 // Saved is the outcome of a Change. After a dry run, only the share is set.

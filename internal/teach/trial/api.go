@@ -175,6 +175,18 @@ func (s *Service) Answer(
 		Budget:    shown.GetBudget(),
 		Optics:    proto.FromOptics(frame.Optics()),
 	}
+	if m.GetItem() != "" {
+		it, err := s.deps.Sets.Item(ctx, m.GetTestSet(), m.GetItem())
+		if err != nil {
+			return nil, err
+		}
+		verdict, err := s.deps.CountedVerdict(judgedBy, it, j)
+		if err != nil {
+			return nil, err
+		}
+		resp.CountedVerdict = assayv1.Verdict(verdict)
+		resp.CountedLabel = proto.EnumByName[assayv1.Truth](it.Kind.Truth())
+	}
 	if m.GetReadings() {
 		resp.Readings = proto.MapSlice(readingsOf(judgedBy, j, seen), fromReading)
 	}

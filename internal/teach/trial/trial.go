@@ -48,7 +48,12 @@ type Deps struct {
 	Calibration func(r *inspection.Recipe, f *inspection.Frame, received time.Time) int
 	// WouldStop returns the cameras that would need a known part if recipe r became active.
 	WouldStop func(ctx context.Context, r *inspection.Recipe) ([]string, error)
+	// CountedVerdict is collection.CountedVerdict, which this package cannot import.
+	CountedVerdict VerdictCounter
 }
+
+// VerdictCounter returns the verdict by which a collection's test would count an image, given its judgement by a recipe.
+type VerdictCounter func(*inspection.Recipe, inspection.TestItem, inspection.Judgement) (inspection.Verdict, error)
 
 // Service lets the recipe editor test unsaved recipes. It is safe for concurrent use.
 type Service struct {

@@ -54,8 +54,11 @@ func TestChangesPassTheGate(t *testing.T) {
 	testutil.WantText(t, out, "would pass 1 confirmed defect (BAD-1)", "--override")
 	loose := draftIn(out)
 	testutil.WantText(t, run("bob", 0, "drafts", "show", loose), "by ann", `-  "*": {review_at: 0.3`)
-	run("ann", 0, "recipes", "release", loose, "--override", "--reason", "the customer accepts them")
-	testutil.WantText(t, run("admin", 0, "audit", "--overrides"), "recipe", "ann")
+	accept := []string{"recipes", "release", loose, "--reason", "the customer accepts them", "--accept"}
+	testutil.WantText(t, run("ann", 1, append(accept, "BAD-2")...), "Missed 0 → 1 of 1", "to accept BAD-1: --accept")
+	run("ann", 0, append(accept, "BAD-1")...)
+	testutil.WantText(t, run("admin", 0, "audit", "--overrides", "--json"), "ann", "recipe boards may miss BAD-1")
+	testutil.WantText(t, run("ann", 0, "collection", "boards"), "Missed 1 of 1")
 	run("ann", 0, "recipes", "rollback", "boards", "--reason", "the customer does not")
 
 	run("ann", 0, "recipes", "apply", edit("report_at", "release: {approver: other}\nreport_at"), "--reason", "a rule")

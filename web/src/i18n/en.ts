@@ -563,6 +563,7 @@ export const en = (part: string) => ({
     undecided: 'undecided',
     missed: 'missed',
     map: 'Where the defects are',
+    noPlaces: 'All faults concern a check’s whole box, so they have no place of their own.',
     image: 'Station, product and view',
     control: 'Share of failed parts (p-chart)',
     centre: (share: string) => `average ${share}`,

@@ -529,6 +529,7 @@ export const zh = (part: string): Texts => ({
     undecided: '待定',
     missed: '漏检',
     map: '缺陷位置',
+    noPlaces: '所有缺陷都针对检查项的整个框，因此没有自己的位置。',
     image: '工位、产品和视图',
     control: '不合格率（p 控制图）',
     centre: (share) => `平均 ${share}`,

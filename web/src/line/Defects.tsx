@@ -3,7 +3,7 @@ import { previewURL, templatePreviewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import { kindOf } from '../state/kind.ts'
 import type { LineData } from './api.ts'
-import { formatCount, groupByImage, imagesLink, imageTitle } from './format.ts'
+import { formatCount, groupByImage, hasOwnPlace, imagesLink, imageTitle } from './format.ts'
 import { useClassLabel } from './useClassLabel.ts'
 import type { StatsGroup } from '../wire.gen.ts'
 
@@ -109,19 +109,22 @@ function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
 
 export function DefectMap({ data }: { data: LineData }) {
   const { t } = useApp()
-  const name = useClassLabel(data.recipes)
   const [selectedImage, setSelectedImage] = useState('')
-  const locationsByImage = groupByImage(data.locations)
-  if (!locationsByImage.length) {
+  const recipeOf = ({ recipe }: StatsGroup) => data.recipes.find(({ ref }) => ref.name === recipe)
+  const locations = data.locations.filter((it) => hasOwnPlace(it.class ?? '', recipeOf(it)))
+  const locationsByImage = groupByImage(locations)
+  const [shown, groups] =
+    locationsByImage.find(([image]) => image === selectedImage) ?? locationsByImage[0] ?? []
+  // Another product may have another name for the same class.
+  const name = useClassLabel(data.recipes.filter((it) => groups && it === recipeOf(groups[0])))
+  if (!groups) {
     return (
       <section className="line-card">
         <h2>{t.statistics.map}</h2>
-        <p className="muted">{t.statistics.noDefects}</p>
+        <p className="muted">{t.statistics[data.locations.length > 0 ? 'noPlaces' : 'noDefects']}</p>
       </section>
     )
   }
-  const [shown, groups] =
-    locationsByImage.find(([image]) => image === selectedImage) ?? locationsByImage[0]
   const src = backgroundURL(data, groups[0])
   const images = locationsByImage.toSorted(([a], [b]) => a.localeCompare(b))
   const spots = groups.map((group) => {
@@ -165,7 +168,7 @@ export function DefectMap({ data }: { data: LineData }) {
         >
           {images.map(([image, [group]]) => (
             <option key={image} value={image}>
-              {imageTitle(group, data.locations)}
+              {imageTitle(group, locations)}
             </option>
           ))}
         </select>

@@ -1,7 +1,8 @@
 // Derives and formats the figures of the line view.
 import { href, type Params } from '../app/route.ts'
+import { rulesOf } from '../state/rules.ts'
 import type { LineData } from './api.ts'
-import type { LineEvent, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
+import type { LineEvent, Recipe, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
 
 type ImageKey = Pick<StatsGroup, 'station' | 'recipe' | 'view' | 'reference'>
 
@@ -64,6 +65,21 @@ export function partsPerMinute(parts: string[], now: string): number {
 /** The link to the images behind a figure. */
 export const imagesLink = (data: Pick<LineData, 'filter'>, more: Params = {}) =>
   href('results', { ...data.filter, layout: 'grid', ...more })
+
+/** The faults that a check reports for its box as a whole. */
+const faultOfBox =
+  /^((above|below)_limit|edge_not_found|unsure|wrong_(class|lot_or_date)|code_.*|text_(wrong|lines)|more_defects)$/
+
+/**
+ * Whether the place of such a defect says where the part is faulty. A fault of a whole box, such as a level that is too
+ * low or a classifier's class, always lies where that box was drawn.
+ */
+export function hasOwnPlace(name: string, recipe?: Recipe): boolean {
+  if (recipe?.classifierClasses.includes(name)) return false
+  // These two are faults of a box only if a rule counts objects. Otherwise they are a detector's own classes.
+  const countsObjects = Object.values(rulesOf(recipe)).some(({ expect }) => expect)
+  return /^(missing|surplus)$/.test(name) ? !countsObjects : !faultOfBox.test(name)
+}
 
 /** Sorts locations by the image that they are on; the image with most defects comes first. */
 export function groupByImage(locations: StatsGroup[]): [name: string, spots: StatsGroup[]][] {

@@ -290,6 +290,7 @@ func (s handlers) ReleaseDraft(
 	r *assayv1.ReleaseDraftRequest,
 ) (*assayv1.ReleaseDraftResponse, error) {
 	a := draft.ReleaseRequest{By: api.AuthorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
+	a.Accept = r.GetAccept()
 	if err := errors.Join(validateDraftID(r.GetId()), api.ValidateChange(a.By, a.Reason)); err != nil {
 		return nil, err
 	}
@@ -406,6 +407,8 @@ func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 			TestSet: o.TestSet,
 			Items:   o.Items,
 			Problem: proto.FromProblem(o.Problem),
+
+			ItemNames: o.ItemNames,
 		})
 	}
 	return m

@@ -35,7 +35,7 @@ export async function readSet(name: string): Promise<Contents> {
   return { entries: pages.flatMap(({ items }) => items.map((item) => ({ item }))) }
 }
 
-async function readResults(recipe: string, draft?: string) {
+export async function readResults(recipe: string, draft?: string) {
   const pages = await allPages(
     apiURL('/v1/collections/{recipe}', { path: { recipe }, query: { draft, page_size: 1000 } }),
   )

@@ -127,6 +127,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
       <Editor
         {...{ name, saved, active, notes, user }}
         editKey={key}
+        isDraft={Boolean(params.draft)}
         isStored={Boolean(recipe.active) || recipe.drafts.some(isOpen)}
         firstCheck={stored ? undefined : beginning?.check}
       />

@@ -5,6 +5,7 @@ import { apiURL } from '../../api/routes.ts'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Product, Recipe, Station } from '../../wire.gen.ts'
 import { itemURL } from '../collection/context.ts'
+import { useSummary } from '../collection/MistakeCounts.tsx'
 import { recipesOf, titleOf } from '../stations/api.ts'
 import { ErrorText, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -12,7 +13,7 @@ import { isOpen, linkTo, type RecipeHistory, type User } from '../versions/api.t
 import { texts as versionTexts } from '../versions/i18n/index.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { ProductQuality, ProductState, useSummary } from './ProductState.tsx'
+import { ProductQuality, ProductState } from './ProductState.tsx'
 
 /** Milliseconds. */
 const slowly = 30_000
@@ -54,7 +55,7 @@ function Tile({ product, edited, taught, user, stations }: TileProps) {
   const text = useTexts(texts)
   const versionText = useTexts(versionTexts)
   const { name, active } = product
-  const tested = useSummary(active, slowly)
+  const tested = useSummary(active && name, { interval: slowly })
   const drafts = product.drafts.filter(isOpen).length
   const isEdited = edited.includes(name)
   const models = taught?.filter(({ recipes }) => recipes.includes(name))

@@ -6,6 +6,7 @@ import { RunTab } from '../start/RunTab.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import { ImagesTab } from '../collection/ImagesTab.tsx'
+import { useSummary } from '../collection/MistakeCounts.tsx'
 import { UploadNotes } from '../collection/UploadNotes.tsx'
 import { ErrorText, Note, Tabs } from '../ui/layout.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
@@ -22,7 +23,7 @@ import { texts as versionTexts } from '../versions/i18n/index.ts'
 import { VersionsTab } from '../versions/VersionsTab.tsx'
 import { ChecksTab, type Beginning } from './ChecksTab.tsx'
 import { texts } from './i18n/index.ts'
-import { ProductQuality, ProductState, useSummary } from './ProductState.tsx'
+import { ProductQuality, ProductState } from './ProductState.tsx'
 
 const sectionNames = Object.keys(sections) as Section[]
 
@@ -54,7 +55,7 @@ export function ProductPage(props: Props) {
     revisions.length > 0 ? apiURL('/v1/recipes/{name}/releases', { path: { name } }) : undefined,
     15_000,
   )
-  const tested = useSummary(active, 5000)
+  const tested = useSummary(active && name, { tester: user })
   useEffect(() => {
     history.reload()
     tested.reload()

@@ -1,7 +1,10 @@
 // What a product's header says of it: whether it is active, and how well it did when it was last measured.
 import { apiURL } from '../../api/routes.ts'
-import type { Recipe } from '../../wire.gen.ts'
-import { QualityCounts, TaughtQuality } from '../teach/Quality.tsx'
+import { Fold } from '../../ui/Fold.tsx'
+import type { CollectionSummary, Recipe } from '../../wire.gen.ts'
+import { texts as collectionTexts } from '../collection/i18n/index.ts'
+import { MistakeCounts, type useSummary } from '../collection/MistakeCounts.tsx'
+import { ConfidenceLimits, QualityCounts, TaughtQuality } from '../teach/Quality.tsx'
 import { Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -22,17 +25,6 @@ export function ProductState({ product }: { product: RecipeHistory }) {
   return <Status tone="good">{version > 1 ? text.activeVersion(version) : text.active}</Status>
 }
 
-/** How the active version does on the product's collection. The interval is in milliseconds. */
-export const useSummary = (recipe: Recipe | undefined, interval: number) =>
-  useResource(
-    recipe &&
-      apiURL('/v1/collections/{recipe}', {
-        path: { recipe: recipe.ref.name },
-        query: { page_size: 1 },
-      }),
-    interval,
-  )
-
 interface QualityProps {
   recipe: Recipe
   tested: ReturnType<typeof useSummary>
@@ -42,30 +34,49 @@ interface QualityProps {
   withLimits?: boolean
 }
 
-/** The collection's result. Without a bad part there, a replay on another test set or the first teaching may say more. */
+/** The counts, which open to show the confidence limits. Only parts that are an independent test give such limits. */
+function CountsWithLimits({ summary }: { summary: CollectionSummary }) {
+  const text = useTexts(texts)
+  const { fitted } = useTexts(collectionTexts).mistakes
+  const mistakes = summary.mistakes!
+  const fair = collectionQuality(summary.counts)
+  const title = <MistakeCounts now={mistakes} />
+  if (mistakes.fitted > 0) return <Fold title={title}>{fitted(mistakes.fitted)}</Fold>
+  if (fair.badParts + fair.goodParts === 0) return title
+  return (
+    <Fold title={title}>
+      <p>
+        {text.fairParts} <QualityCounts counts={fair} />
+      </p>
+      <ConfidenceLimits counts={fair} />
+    </Fold>
+  )
+}
+
+/** The mistakes on the labelled images. Without a bad image, a replay on another test set or the first teaching may say more. */
 export function ProductQuality({ recipe, tested, isTaught, withLimits }: QualityProps) {
   const text = useTexts(texts)
   const { name } = recipe.ref
-  const { counts = [], notJudged = 0, pending = 0, relabelled = 0 } = tested.value?.summary ?? {}
-  const quality = collectionQuality(counts)
-  const needsReplays = (tested.value ?? tested.error) && quality.badParts === 0
+  const summary = tested.value?.summary
+  const { mistakes, notJudged = 0, relabelled = 0, problem } = summary ?? {}
+  const mayHaveBad = Boolean(mistakes?.bad || mistakes?.pending)
+  const needsReplays = (tested.value ?? tested.error) && !mayHaveBad
   const replays = useResource(
     needsReplays ? apiURL('/v1/replays', { query: { recipe: name, page_size: 50 } }) : undefined,
   ).value?.replays
-  const ofCollection = (
+  const ofCollection = mistakes && (
     <>
-      <QualityCounts counts={quality} withLimits={withLimits} />{' '}
+      {withLimits ? <CountsWithLimits summary={summary!} /> : <MistakeCounts now={mistakes} />}{' '}
+      {!mayHaveBad && <span>{text.untested}</span>}{' '}
       {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
-      {pending > 0 && <b>{text.notTested(pending)}</b>}
+      {problem && <b>{text.testStopped}</b>} {relabelled > 0 && <b>{text.teachAgain}</b>}
     </>
   )
-  // The counts would leave out the very images that the model is now known to get wrong.
-  if (relabelled > 0) return <b>{text.teachAgain}</b>
-  if (quality.badParts > 0) return ofCollection
+  if (mayHaveBad || relabelled > 0) return ofCollection
   if (!replays) return null
   const measured = lastMeasured(replays, recipe)
   if (measured?.isCurrent) return <QualityCounts counts={measured.counts} withLimits={withLimits} />
-  if (quality.goodParts > 0) return ofCollection
+  if (mistakes?.good) return ofCollection
   if (isTaught) return <TaughtQuality product={name} withLimits={withLimits} />
   if (measured) {
     return (

@@ -3,6 +3,8 @@ import { apiURL } from '../../api/routes.ts'
 import { href, path } from '../../app/route.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
+import { useShownSet } from '../collection/context.ts'
+import { useDraftMistakes } from '../collection/MistakeCounts.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -24,6 +26,8 @@ export function Refusal({
     apiURL('/v1/drafts/{id}/check', { path: { id: gateError.draft } }),
     15_000,
   )
+  const { user } = useShownSet()
+  const mistakes = useDraftMistakes({ recipe, draft: gateError.draft, isActive: true, user })
   const objections = check.value?.objections ?? []
   const why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
   return (
@@ -31,6 +35,7 @@ export function Refusal({
       <p className="error">
         {why} {text.kept}
       </p>
+      {mistakes}
       {objections.map((it, i) => (
         <p key={i} className="muted">
           <ProblemText problem={it.problem ?? it} withoutLink />

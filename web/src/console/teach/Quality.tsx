@@ -2,6 +2,7 @@ import { Fragment, type ReactNode } from 'react'
 import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import type { HeldOutParts } from '../../wire.gen.ts'
+import { MistakeCounts } from '../collection/MistakeCounts.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { upperLimit } from './confidence.ts'
@@ -23,18 +24,32 @@ export function QualityCounts({ counts, withLimits, children }: CountsProps) {
   const text = useTexts(texts).quality
   const { badParts, found, goodParts, falseCalls } = counts
   const missed = badParts - found
-  let title = text.both(missed, badParts, falseCalls, goodParts)
-  if (goodParts === 0) title = text.onlyBad(missed, badParts)
-  if (badParts === 0) title = text.onlyGood(falseCalls, goodParts)
+  const title = (
+    <>
+      <MistakeCounts now={{ bad: badParts, missed, good: goodParts, falseCalls }} />
+      {badParts === 0 && text.noBadParts}
+    </>
+  )
   if (!withLimits) return title
   return (
     <Fold title={title}>
-      {badParts > 0 && <p>{text.missedLimit(upperLimit(missed, badParts))}</p>}
+      <ConfidenceLimits counts={counts}>{children}</ConfidenceLimits>
+    </Fold>
+  )
+}
+
+/** The upper 95 % limits of both error rates. */
+export function ConfidenceLimits({ counts, children }: CountsProps) {
+  const text = useTexts(texts).quality
+  const { badParts, found, goodParts, falseCalls } = counts
+  return (
+    <>
+      {badParts > 0 && <p>{text.missedLimit(upperLimit(badParts - found, badParts))}</p>}
       {goodParts > 0 && <p>{text.falseCallLimit(upperLimit(falseCalls, goodParts))}</p>}
       <p className="muted">
         {text.limitHint} {children}
       </p>
-    </Fold>
+    </>
   )
 }
 

@@ -173,19 +173,17 @@ export function Editor({
     const acceptsAny = (missesConfirmed || gateObjects) && accepted === draft
     const send = async () => {
       if (!report.draft) {
-        return releaseWith(acceptsAny ? 'any' : missed, (override) =>
-          saveThresholds(report, { ...change, override }),
+        return releaseWith(acceptsAny ? 'any' : missed, (waiver) =>
+          saveThresholds(report, { ...change, ...waiver }),
         )
       }
       // A draft changes more than this chart shows, so only the draft's own page can accept any other objection.
       const id = isMoved ? (await saveThresholds(report, change)).draft : report.draft
       onDraft(id)
-      return releaseWith(missed, (override) =>
-        longCall('POST /v1/drafts/{id}/release', {
+      return longCall('POST /v1/drafts/{id}/release', {
           path: { id },
-          body: { by: operator, reason, override },
-        }),
-      )
+          body: { by: operator, reason, accept: missed },
+        })
     }
     run(() =>
       send().then(onReleased, (refusal: unknown) => {

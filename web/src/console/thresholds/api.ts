@@ -2,7 +2,6 @@
 import { gateErrorOf } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { GetScoresResponse, SaveThresholdsRequest, Thresholds } from '../../wire.gen.ts'
-import { coversObjections } from './consent.ts'
 
 /** The scores of the active version, or of a draft. */
 export type Report = GetScoresResponse & { draft?: string }
@@ -15,9 +14,10 @@ export async function readScores(recipe: string, last: string, draft?: string): 
   }
 }
 
-type Change = Pick<SaveThresholdsRequest, 'class' | 'by' | 'reason' | 'dryRun' | 'override'> & {
-  thresholds: Thresholds
-}
+type Waiver = Pick<SaveThresholdsRequest, 'override' | 'accept'>
+
+type Change = Pick<SaveThresholdsRequest, 'class' | 'by' | 'reason' | 'dryRun'> &
+  Waiver & { thresholds: Thresholds }
 
 /** For the report of a draft, this gives a new draft and releases nothing. */
 export const saveThresholds = (
@@ -34,18 +34,13 @@ export const saveThresholds = (
 /** What an engineer has accepted: that the defects in the images with these ids pass, or that any confirmed defect may. */
 export type Consent = string[] | 'any'
 
-/** Releases a change, and overrides the gate if the consent covers all its objections. It never overrides a release rule. */
-export async function releaseWith<T>(consent: Consent, release: (override: boolean) => Promise<T>) {
+/** Releases a change with the engineer's consent. It never overrides a release rule. */
+export async function releaseWith<T>(consent: Consent, release: (waiver: Waiver) => Promise<T>) {
+  if (consent !== 'any') return release({ accept: consent })
   try {
-    return await release(false)
+    return await release({})
   } catch (error) {
-    const refusal = gateErrorOf(error)
-    if (refusal?.byRule !== false) throw error
-    if (consent !== 'any') {
-      if (consent.length === 0) throw error
-      const check = await longCall('GET /v1/drafts/{id}/check', { path: { id: refusal.draft } })
-      if (!coversObjections(consent, check)) throw error
-    }
-    return release(true)
+    if (gateErrorOf(error)?.byRule !== false) throw error
+    return release({ override: true })
   }
 }

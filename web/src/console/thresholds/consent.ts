@@ -1,5 +1,5 @@
-// Compares what an engineer has accepted in the chart with what the gate objects to. Pure functions.
-import type { CheckDraftResponse, ScoredPart } from '../../wire.gen.ts'
+// Finds the images that an engineer accepts in the chart. Pure functions.
+import type { ScoredPart } from '../../wire.gen.ts'
 import type { Entry } from '../collection/images.ts'
 import type { Outcome } from './outcome.ts'
 
@@ -14,12 +14,3 @@ export function newlyMissedImages(entries: Entry[], before: Outcome, after: Outc
   const parts = [...after.missed, ...after.onlyByOthers].filter((it) => !known.has(it))
   return entries.filter((entry) => parts.some((it) => shows(entry, it))).map(({ item }) => item.id)
 }
-
-/** Whether the gate has checked everything, and objects only to the accepted images. */
-export const coversObjections = (accepted: string[], check: CheckDraftResponse) =>
-  check.pendingTestSets.length === 0 &&
-  check.objections.length > 0 &&
-  check.objections.every(
-    ({ byRule, items }) =>
-      !byRule && items.length > 0 && items.every((id) => accepted.includes(id)),
-  )

@@ -59,6 +59,7 @@ function DraftDetails({ details, ...props }: Props) {
   const replayLink = (replay?: string) => linkTo(recipe.name, 'revisions', { ...params, replay })
 
   const open = isOpen(draft)
+  const isReleasable = open && !isStale(draft) && !problem
   const proposed = draft.recipes.find((it) => it.name === recipe.name)
   const others = details.effects.map((it) => it.recipe).filter((it) => it !== recipe.name)
   const when = (at: string | null) => (at ? formatDateTime(at) : '')
@@ -116,7 +117,7 @@ function DraftDetails({ details, ...props }: Props) {
           </Note>
         )}
         <ErrorText error={saving.error} />
-        {open && !isStale(draft) && !problem && (
+        {isReleasable && (
           <Release
             {...props}
             details={details}
@@ -136,6 +137,7 @@ function DraftDetails({ details, ...props }: Props) {
           user={user}
           recipe={recipe.active}
           reveal={Boolean(params.replay)}
+          countedSet={isReleasable ? recipe.name : undefined}
           onEnded={list.reload}
         />
       )}

@@ -1,5 +1,5 @@
 // What the gate says of an open draft, and the release.
-import { useEffect, useState } from 'react'
+import { useEffect, useState, type ReactNode } from 'react'
 import { gateErrorOf } from '../../api/http.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { withoutKeys } from '../../problems/pageWords.ts'
@@ -11,10 +11,12 @@ import type {
   GetDraftResponse,
   Objection,
 } from '../../wire.gen.ts'
+import { useDraftMistakes } from '../collection/MistakeCounts.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { AcceptDialog, isAcceptable } from './AcceptDialog.tsx'
 import { linkTo, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
@@ -74,17 +76,21 @@ interface Props extends TabProps {
   onReleased(released: Changed): void
 }
 
-function ReleaseDialog(
-  props: Props & { check: CheckDraftResponse; onClose(wasRefused: boolean): void },
-) {
+interface Checked extends Props {
+  check: CheckDraftResponse
+  /** The mistakes before and after the draft. */
+  mistakes: ReactNode
+}
+
+function ReleaseDialog(props: Checked & { accepts: boolean; onClose(wasRefused: boolean): void }) {
   const { details, user, reload } = props
   const text = useTexts(texts).release
-  // An override accepts what was on the screen when the dialog opened, so this must not change under the user's hand.
+  // A consent covers what was on the screen when the dialog opened, so this must not change under the user's hand.
   const [{ objections, pendingTestSets }] = useState(props.check)
   const [waiting, setWaiting] = useState(false)
-  const override = objections.length > 0
-  const submit = async (reason: string) => {
-    const body = { by: user.by, reason, override }
+  const override = objections.length > 0 && !props.accepts
+  const submit = async (reason: string, accept?: string[]) => {
+    const body = { by: user.by, reason, override, accept }
     setWaiting(true)
     try {
       const path = { id: details.draft.id }
@@ -97,6 +103,26 @@ function ReleaseDialog(
       reload()
     }
   }
+  const facts = (
+    <>
+      {props.mistakes}
+      <ReleaseNotes notes={props.check.notes} />
+      {waiting && <p role="status">{text.waiting}</p>}
+    </>
+  )
+  if (props.accepts) {
+    return (
+      <AcceptDialog
+        draft={details.draft.number}
+        objections={objections}
+        explain={(it) => <Explanation objection={it} details={details} withoutLink />}
+        onSubmit={submit}
+        onClose={() => props.onClose(false)}
+      >
+        {facts}
+      </AcceptDialog>
+    )
+  }
   const unreplayed =
     pendingTestSets.length > 0 || objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
   return (
@@ -106,12 +132,11 @@ function ReleaseDialog(
       withReason
       // An override needs a reason of its own.
       reason={override ? '' : withoutKeys(details.draft.reason)}
-
-      onSubmit={submit}
+      onSubmit={(reason) => submit(reason)}
       onClose={() => props.onClose(false)}
     >
       <p>{text.effect}</p>
-      <ReleaseNotes notes={props.check.notes} />
+      {facts}
       {override && (
         <>
           <Note tone="bad">
@@ -128,12 +153,11 @@ function ReleaseDialog(
           </label>
         </>
       )}
-      {waiting && <p role="status">{text.waiting}</p>}
     </FormDialog>
   )
 }
 
-function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
+function Answer({ check, mistakes, ...props }: Checked) {
   const { details, recipe, replayLink } = props
   const text = useTexts(texts).release
   const { objections, pendingTestSets, reports, uncheckedProblems } = check
@@ -150,6 +174,7 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
     return (
       <Note tone={pending || reports.length === 0 ? 'neutral' : 'good'}>
         <b>{pending ? text.notChecked : text.ready}</b>
+        {mistakes}
         {pending || <p>{why}</p>}
         {gaps}
       </Note>
@@ -164,6 +189,7 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
   return (
     <Note tone={objections.some((it) => it.report) ? 'bad' : 'warning'}>
       <b>{onlyApproval ? text.needsSecondPerson : text.blocked}</b>
+      {mistakes}
       <ul className="versions-objections">
         {objections.map((it, i) => (
           <li key={i}>
@@ -186,22 +212,25 @@ export function Release(props: Props) {
   const { details, user, evidence } = props
   const { draft, effects } = details
   const text = useTexts(texts)
-  const [releasing, setReleasing] = useState(false)
+  const [dialog, setDialog] = useState<'release' | 'accept'>()
   const [refused, setRefused] = useState(false)
   const url = user.seesReports
     ? apiURL('/v1/drafts/{id}/check', { path: { id: draft.id } })
     : undefined
   const { value: check, error, reload } = useResource(url, 15_000)
   useEffect(reload, [evidence, draft.authenticated, draft.held])
+  const { name, active } = props.recipe
+  const mistakes = useDraftMistakes({ recipe: name, draft: draft.id, isActive: !!active, user })
 
   const objections = check?.objections ?? []
+  const canAccept = objections.length > 0 && objections.every(isAcceptable)
   const needsAdmin = objections.some((it) => it.byRule) && user.identity.role !== 'admin'
   const needsAuthor = !draft.authenticated && effects.some((it) => it.rule?.otherApprover)
   const needsReplay =
     Boolean(check?.pendingTestSets.length) ||
     objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
   const close = (wasRefused: boolean) => {
-    setReleasing(false)
+    setDialog(undefined)
     setRefused((was) => was || wasRefused)
   }
   return (
@@ -212,7 +241,7 @@ export function Release(props: Props) {
       {!user.seesReports && <p className="muted">{text.onlyAllLines}</p>}
       {refused && objections.length > 0 && <p role="status">{text.drafts.refused}</p>}
       <ErrorText error={error} />
-      {check && <Answer {...props} check={check} />}
+      {check && <Answer {...props} {...{ check, mistakes }} />}
       {check && <ReleaseNotes notes={check.notes} />}
       {check && user.canChange && (
         <div className="button-row">
@@ -222,19 +251,24 @@ export function Release(props: Props) {
           {needsAuthor && user.identity.name && (
             <Button onClick={props.onSign}>{text.release.sign}</Button>
           )}
+          {canAccept && (
+            <Button onClick={() => setDialog('accept')}>{text.release.acceptImages}</Button>
+          )}
           {needsAdmin ? (
             <span className="muted">{text.release.onlyAdmin}</span>
           ) : (
             <Button
               primary={!needsReplay && objections.length === 0}
-              onClick={() => setReleasing(true)}
+              onClick={() => setDialog('release')}
             >
               {objections.length > 0 ? text.release.override : text.release.action}
             </Button>
           )}
         </div>
       )}
-      {releasing && check && <ReleaseDialog {...props} check={check} onClose={close} />}
+      {dialog && check && (
+        <ReleaseDialog {...props} {...{ check, mistakes }} accepts={dialog === 'accept'} onClose={close} />
+      )}
     </>
   )
 }

@@ -5,6 +5,7 @@ import { ProductVersion } from '../../ui/ProductVersion.tsx'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { Fold } from '../../ui/Fold.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type {
   Rate,
@@ -15,6 +16,7 @@ import type {
   ReplayReport,
   ReplayScore,
 } from '../../wire.gen.ts'
+import { MistakeCounts } from '../collection/MistakeCounts.tsx'
 import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -50,7 +52,7 @@ const milliseconds = (duration: string | null) => (1000 * parseFloat(duration ??
 
 function RateCell({ rate }: { rate: Rate }) {
   const text = useTexts(texts).report
-  if (rate.of === 0) return text.unknown
+  if (rate.of === 0) return '–'
   return (
     <span className="versions-stamp">
       <b>{text.rate(rate.count, rate.of, percent(rate.value))}</b>
@@ -81,6 +83,10 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
   if (baseline) {
     sides.unshift({ title: text.baseline, score: of.baseline, latency: report?.baselineLatency })
   }
+  const rateColumn = (rate: 'escapes' | 'falseCalls') =>
+    sides.some((it) => it.score[rate].of > 0)
+      ? [{ title: text[rate], cell: (it: Side) => <RateCell rate={it.score[rate]} /> }]
+      : []
   const time = ({ latency }: Side) =>
     latency?.images ? (
       <span className="versions-stamp">
@@ -115,21 +121,35 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
                 it.title
               ),
           },
-          { title: text.missed, cell: (it) => it.score.missed },
-          { title: text.escapes, cell: (it) => <RateCell rate={it.score.escapes} /> },
-          { title: text.falseCalls, cell: (it) => <RateCell rate={it.score.falseCalls} /> },
+          ...rateColumn('escapes'),
+          ...rateColumn('falseCalls'),
           ...(timed ? [{ title: text.time, cell: time }] : []),
           ...(sides.some((it) => it.score.refused > 0)
             ? [{ title: text.refused, cell: (it: Side) => it.score.refused }]
             : []),
-          { title: text.passed, cell: (it) => it.score.passed, kind: 'number' },
+          // For labelled images, this column would only repeat the mistakes.
+          ...(of.undecided > 0 ? [{ title: text.passed, cell: (it: Side) => it.score.passed }] : []),
         ]}
       />
     </>
   )
 }
 
-function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
+const mistakesOf = ({ all, learned }: ReplayReport, side: 'draft' | 'baseline') => ({
+  bad: all.defective,
+  missed: all[side].missed,
+  good: all[side].falseCalls.of,
+  falseCalls: all[side].falseCalls.count,
+  taught: learned.good + learned.defective,
+})
+
+interface ReportProps {
+  replay: Replay
+  report: ReplayReport
+  withCounts: boolean
+}
+
+function Report({ replay, report, withCounts }: ReportProps) {
   const text = useTexts(texts).report
   const { images, missing, unjudged, changed, lost, unseen, learned } = report
   if (images === 0) return <p>{replay.testSet ? text.emptySet : text.noFrames}</p>
@@ -143,6 +163,14 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
   )
   return (
     <>
+      {withCounts && (
+        <p className="draft-mistakes">
+          <MistakeCounts
+            now={mistakesOf(report, 'draft')}
+            before={replay.baseline ? mistakesOf(report, 'baseline') : undefined}
+          />
+        </p>
+      )}
       <dl>
         {figure(text.judged, `${images - missing - unjudged} / ${images}`)}
         {figure(text.changed, changed)}
@@ -150,9 +178,11 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
         {replay.skipped > 0 && figure(text.skipped, replay.skipped)}
       </dl>
       {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}
+      <Fold title={text.details}>
       <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
       <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
       {report.all.draft.escapes.of === 0 && <p className="muted">{text.noIndependent}</p>}
+</Fold>
     </>
   )
 }
@@ -176,10 +206,12 @@ interface Props {
   recipe?: Recipe
   /** Scrolls to it. */
   reveal: boolean
+  /** The mistakes on this test set already stand above the report, which then does not repeat them. */
+  countedSet?: string
   onEnded(): void
 }
 
-export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
+export function ReplayView({ id, user, recipe, reveal, countedSet, onEnded }: Props) {
   const text = useTexts(texts)
   const sourceOf = useSourceOf()
   const [interval, setPollInterval] = useState(1000)
@@ -227,7 +259,7 @@ export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
                   <NodeText>{replay.detail}</NodeText>
                 </p>
               )}
-              {replay.report && <Report replay={replay} report={replay.report} />}
+              {replay.report && <Report replay={replay} report={replay.report} withCounts={replay.testSet !== countedSet} />}
               {replay.report && replay.report.images > 0 && (
                 <ReplayImages replay={replay} report={replay.report} recipe={recipe} />
               )}

@@ -19,9 +19,11 @@ export const objections = {
     `The replay could not judge ${count(p.count, 'image')} in “${p.test_set}”. Run it again.`,
   GATE_REPLAY_FAILED: 'A replay that the gate needs has failed. Run it again.',
   GATE_PASSES_DEFECTS: (p: Params) =>
-    `It would pass ${count(p.count, 'image')} with a confirmed defect that the active version finds.`,
+    `It would miss ${count(p.count, 'bad image')} that the active version finds.`,
   GATE_CALLS_ELSEWHERE: (p: Params) =>
     `In ${count(p.count, 'image')} it misses the confirmed defect, although it flags another.`,
+  GATE_OTHER_REASON: (p: Params) =>
+    `It still stops ${count(p.count, 'bad image')}, but no longer for a fault that the active version reports there. Nobody has marked which fault is the real one.`,
   GATE_REFUSES_IMAGES: (p: Params) =>
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
   GATE_CHANGES_CLASSES: (p: Params) =>

@@ -11,8 +11,10 @@ export const objections: typeof en = {
   GATE_NO_GOOD_IMAGES: '发布规则要求有未用于示教的良品图像。请在“图像”中添加。',
   GATE_NOT_JUDGED: (p) => `回放未能判定“${p.test_set}”中的 ${p.count} 张图像。请重新运行。`,
   GATE_REPLAY_FAILED: '发布所需的回放失败。请重新运行。',
-  GATE_PASSES_DEFECTS: (p) => `它会放过 ${p.count} 张有已确认缺陷的图像，而当前版本能检出。`,
+  GATE_PASSES_DEFECTS: (p) => `它会漏检 ${p.count} 张不良图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
+  GATE_OTHER_REASON: (p) =>
+    `它仍会拦下 ${p.count} 张不良图像，但不再报出当前版本在其中报出的某个问题。还没有人标出哪个才是真正的缺陷。`,
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_CHANGES_CLASSES: (p) =>
     `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,

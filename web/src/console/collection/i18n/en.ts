@@ -2,6 +2,22 @@
 import { byValue, count } from '../../../i18n/helpers.ts'
 
 export const en = {
+  mistakes: {
+    outOf: (n: number, of: number) => `${n} of ${of}`,
+    both: (missed: string, falseCalls: string) => `Missed ${missed}, false calls ${falseCalls}`,
+    onlyBad: (missed: string) => `Missed ${missed}`,
+    onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
+    untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
+    aside: (notes: string[]) => ` (${notes.join(', ')})`,
+    notes: {
+      fitted: (n: number) => `${n} chose the settings`,
+      taught: (n: number) => `${n} taught`,
+      badFromLine: (n: number) => `${n} bad from the line`,
+      pending: (n: number) => `${n} not tested yet`,
+    },
+    fitted: (n: number) =>
+      `The settings were chosen on ${n} of these images, so new parts may do worse. Add other images for a fair test.`,
+  },
   tested: 'Tested version',
   activeVersion: 'Active version',
   draft: (n: number) => `Draft ${n}, not released`,

@@ -1,6 +1,22 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
+  mistakes: {
+    outOf: (n, of) => `${n} / ${of}`,
+    both: (missed, falseCalls) => `漏检 ${missed}，误报 ${falseCalls}`,
+    onlyBad: (missed) => `漏检 ${missed}`,
+    onlyGood: (falseCalls) => `误报 ${falseCalls}`,
+    untested: (n) => `尚未测试的已标注图像：${n} 张。`,
+    aside: (notes) => `（${notes.join('，')}）`,
+    notes: {
+      fitted: (n) => `${n} 张参与了设置的选择`,
+      taught: (n) => `${n} 张用于示教`,
+      badFromLine: (n) => `${n} 张不良图像来自产线`,
+      pending: (n) => `${n} 张尚未测试`,
+    },
+    fitted: (n) =>
+      `其中 ${n} 张图像参与了设置的选择，因此新工件的结果可能更差。请添加其他图像以进行公正的测试。`,
+  },
   tested: '被测版本',
   activeVersion: '当前版本',
   draft: (n) => `草稿 ${n}，未发布`,

@@ -9,6 +9,7 @@ import { NodeText } from '../../../problems/NodeText.tsx'
 import { parseVerdict } from '../../../state/item.ts'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
 import { useStripImages } from '../../collection/useStripImages.ts'
+import { useStripMistakes } from '../../collection/useStripMistakes.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -47,6 +48,8 @@ interface Props {
   user: User
   /** The node has the product, or a draft of it. */
   isStored: boolean
+  /** `saved` is a draft. */
+  isDraft: boolean
   /** Stand at the top of the panel. */
   notes?: ReactNode
   /** Is added at once, if the recipe has no check. */
@@ -57,7 +60,8 @@ const sameRecipe = (a: Unsaved, b: Unsaved) =>
   a.yaml === b.yaml &&
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
-export function Editor({ name, editKey, saved, active, user, isStored, notes, firstCheck }: Props) {
+export function Editor(props: Props) {
+  const { name, editKey, saved, active, user, isStored, isDraft, notes, firstCheck } = props
   const readOnly = !user.canChange
   const text = useTexts(texts)
   const history = useHistories()[editKey]
@@ -98,6 +102,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
 
   const template = useTemplate(recipe ?? {}, edit.templates)
   const isDirty = edit !== opened
+  const isChanged = isDirty || isDraft
   const facts = factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : '')
   const otherKeys = template.keys.filter((key) => key !== template.key)
   const collection = useStripImages({ name, user, isStored, facts, otherKeys })
@@ -105,8 +110,16 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     readOnly || isBlocked || template.pending ? undefined : unsaved,
     { ...facts, optics: template.optics },
     typingPause,
-    { ...collection, judgedAtOnce: isDirty ? Infinity : collection.addedCount + firstGlance },
+    { ...collection, judgedAtOnce: isChanged ? Infinity : collection.addedCount + firstGlance },
   )
+  const mistakes = useStripMistakes({
+    collection,
+    isChanged,
+    judged: trial.strip.judged,
+    revision: active?.revision,
+    hasNewModel: unsaved.models.length > 0,
+    isFitted: () => false,
+  })
   const onTemplate = useResponse(
     trial.judge,
     template.cutFrom ? undefined : template.image,
@@ -179,7 +192,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
   return (
     <EditingContext value={editing}>
       <Workbench
-        {...{ trial, firstCheck }}
+        {...{ trial, mistakes, firstCheck }}
         templateVerdict={onTemplate.pending ? undefined : onTemplate.response?.judgement.verdict}
         notes={
           <>

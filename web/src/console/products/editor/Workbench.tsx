@@ -5,6 +5,7 @@ import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { labelOf } from '../../collection/images.ts'
 import { StripActions } from '../../collection/StripActions.tsx'
+import type { StripMistakes } from '../../collection/useStripMistakes.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { Filmstrip, nameOf, Sample, type Labelling } from '../try/Filmstrip.tsx'
@@ -32,6 +33,7 @@ const sections = ['checks', 'template', 'camera', 'advanced'] as const
 
 interface Props {
   trial: Trial
+  mistakes: StripMistakes
   /** Absent while the template is being judged. */
   templateVerdict?: string
   /** Is added at once, if the recipe has no check. */
@@ -41,7 +43,7 @@ interface Props {
   foot: ReactNode
 }
 
-export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: Props) {
+export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes, foot }: Props) {
   const text = useTexts(texts)
   const { name, recipe, isYaml, readOnly, template, collection } = useEditing()
   const bench = useBench()
@@ -76,6 +78,7 @@ export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: P
     selected: collection.selected,
     select: collection.select,
     labelOf: (image) => labelOf(collection.itemOf(image)),
+    mistakes,
     actions: (isGrid) => (
       <StripActions
         collection={collection}

@@ -1,5 +1,5 @@
 // Many test images with their verdicts. The node judges one at a time, behind the line's frames, and records nothing.
-import { Pause, Play, X } from 'lucide-react'
+import { Pause, Play, TriangleAlert, X } from 'lucide-react'
 import { memo, useEffect, useMemo, useRef, useState, type MouseEvent, type ReactNode } from 'react'
 import { RefusedError } from '../../../api/http.ts'
 import { useApp } from '../../../app/context.ts'
@@ -7,6 +7,9 @@ import { parseVerdict, type Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { QueuedImage } from '../../../ui/QueuedImage.tsx'
 import type { RegionResult, TryImageResponse } from '../../../wire.gen.ts'
+import { MistakeCounts } from '../../collection/MistakeCounts.tsx'
+import type { Mistake } from '../../collection/mistakes.ts'
+import type { StripMistakes } from '../../collection/useStripMistakes.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { pictureOf, type StripImage, type TestImage } from './api.ts'
@@ -26,6 +29,8 @@ const thumbnailWidth = 128
 export interface Judged {
   image: StripImage
   verdict: Verdict
+  /** How the node counts an image of the collection, for as long as the image keeps that label. */
+  counted?: { verdict: Verdict; label: string }
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
@@ -53,17 +58,20 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
   const limit = wantsAll ? Infinity : atOnce
   const work = async (signal: AbortSignal) => {
     for (const image of images.slice(0, limit).filter((it) => !results.has(it))) {
-      const judgement = await judge!(image, signal).then(
-        (response) => response.judgement,
-        (error: unknown) => {
-          if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
-        },
-      )
+      const response = await judge!(image, signal).catch((error: unknown) => {
+        if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
+        return undefined
+      })
+      const judgement = response?.judgement
       signal.throwIfAborted()
       // oxlint-disable-next-line react/immutability -- a cache, whose growth setCount renders
       results.set(image, {
         image,
         verdict: parseVerdict(judgement?.verdict ?? ''),
+        counted: response && {
+          verdict: parseVerdict(response.countedVerdict),
+          label: response.countedLabel,
+        },
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
       })
@@ -98,6 +106,7 @@ export interface Labelling {
   selected: StripImage[]
   select(images: StripImage[]): void
   labelOf(image: StripImage): Label
+  mistakes: StripMistakes
   /** The buttons for the selected images. The open grid has room for more of them. */
   actions(isGrid: boolean): ReactNode
 }
@@ -143,9 +152,23 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
     const n = images.filter((it) => labelling?.labelOf(it) === label).length
     return n > 0 || label === only ? [[label, `${text.labels[label]} ${n}`]] : []
   })
-  const shown = images.filter(
-    (it) => !only || strip.verdictOf(it) === only || labelling?.labelOf(it) === only,
-  )
+  const mistakes = labelling?.mistakes
+  const hasLabels = images.some((it) => labelling && labelling.labelOf(it) !== 'unlabelled')
+  const mistaken = images.filter((it) => mistakes?.of(it))
+  const byMistake =
+    hasLabels || only === 'mistakes' ? [['mistakes', text.mistakes(mistaken.length)]] : []
+  const options = [
+    ['', text.judged(judged.length, images.length)],
+    ...byMistake,
+    ...counts,
+    ...byLabel,
+  ]
+  const shown =
+    only === 'mistakes'
+      ? mistaken
+      : images.filter(
+          (it) => !only || strip.verdictOf(it) === only || labelling?.labelOf(it) === only,
+        )
   const [wantsGrid, setWantsGrid] = useState(false)
   const isGrid = wantsGrid && images.length > 0
   const selected = new Set(labelling?.selected)
@@ -167,6 +190,7 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
             name={nameOf(image)}
             verdict={strip.verdictOf(image)}
             label={labelling?.labelOf(image)}
+            mistake={mistakes?.of(image)}
             selected={selected.has(image)}
             current={image === samples.image}
             onShow={(event) => press(image, event)}
@@ -187,9 +211,13 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
       ) : (
         list
       )}
-      {isLong && (
+      {(isLong || hasLabels) && (
         <label className="counts">
-          {counts.map(([, title]) => title).join(' · ')}
+          {hasLabels ? (
+            <MistakeCounts now={mistakes!.now} before={mistakes!.before} />
+          ) : (
+            counts.map(([, title]) => title).join(' · ')
+          )}
           <select
             aria-label={text.only}
             value={only}
@@ -198,7 +226,7 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
               labelling?.select([]) // a hidden image must not get a label
             }}
           >
-            {[['', text.judged(judged.length, images.length)], ...counts, ...byLabel].map(
+            {options.map(
               ([value, title]) => (
                 <option key={value} value={value}>
                   {title}
@@ -268,12 +296,14 @@ interface SampleProps {
   /** Absent until the image is judged. */
   verdict?: Verdict
   label?: Label
+  mistake?: Mistake
   selected?: boolean
   current: boolean
   onShow(event: MouseEvent): void
 }
 
-export function Sample({ image, name, verdict, label, selected, current, onShow }: SampleProps) {
+export function Sample(props: SampleProps) {
+  const { image, name, verdict, label, mistake, selected, current, onShow } = props
   const text = useTexts(texts)
   const picture = pictureOf(image, thumbnailWidth)
   const { t } = useApp()
@@ -281,8 +311,10 @@ export function Sample({ image, name, verdict, label, selected, current, onShow 
   useEffect(() => {
     if (current) button.current!.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }, [current])
-  const title = verdict ? `${name}: ${t.verdicts[verdict]}` : name
+  const outcome = [verdict && t.verdicts[verdict], mistake && text.mistake[mistake]].filter(Boolean)
+  const title = outcome.length > 0 ? `${name}: ${outcome.join(' · ')}` : name
   const caption = name.split('/').at(-1)
+  const badge = verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>
   return (
     <button
       ref={button}
@@ -292,6 +324,7 @@ export function Sample({ image, name, verdict, label, selected, current, onShow 
         .join(' · ')}
       aria-label={title}
       data-selected={selected}
+      data-mistake={mistake}
       aria-current={current}
       onClick={onShow}
     >
@@ -301,7 +334,17 @@ export function Sample({ image, name, verdict, label, selected, current, onShow 
         <QueuedImage lazy src={picture} alt="" />
       )}
       {label && label !== 'unlabelled' && <b data-label={label}>{text.labels[label]}</b>}
-      {verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>}
+      {mistake ? (
+        <>
+          <em>{text.mistake[mistake]}</em>
+          <span className="badge">
+            <TriangleAlert aria-hidden />
+            {caption}
+          </span>
+        </>
+      ) : (
+        badge
+      )}
     </button>
   )
 }

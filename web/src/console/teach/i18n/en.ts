@@ -137,11 +137,7 @@ export const en = {
   advanced: 'Advanced',
   advancedResult: 'Advanced: the models that were tried',
   quality: {
-    both: (missed: number, bad: number, falseCalls: number, good: number) =>
-      `Missed ${missed} of ${bad}, false calls ${falseCalls} of ${good}`,
-    onlyBad: (missed: number, bad: number) => `Missed ${missed} of ${bad}`,
-    onlyGood: (falseCalls: number, good: number) =>
-      `False calls ${falseCalls} of ${good}. Not yet tested with bad parts.`,
+    noBadParts: '. Not yet tested with bad parts.',
     missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,
     falseCallLimit: ([n, of]: Odds) =>
       `Up to ${n} in ${of} good parts could be wrongly flagged, which is a false call.`,

@@ -124,10 +124,7 @@ export const zh: typeof en = {
   advanced: '高级',
   advancedResult: '高级：已尝试的模型',
   quality: {
-    both: (missed, bad, falseCalls, good) =>
-      `漏检 ${missed} / ${bad}，误报 ${falseCalls} / ${good}`,
-    onlyBad: (missed, bad) => `漏检 ${missed} / ${bad}`,
-    onlyGood: (falseCalls, good) => `误报 ${falseCalls} / ${good}。尚未用不良品测试。`,
+    noBadParts: '。尚未用不良品测试。',
     missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`,
     falseCallLimit: ([n, of]) => `每 ${of} 件良品最多可能误报 ${n} 件。`,
     limitHint: '“最多”是针对同类工件的 95 % 置信上限。',

@@ -134,6 +134,11 @@ export const en = {
     seeReport: 'See the replay',
     sign: 'Sign as author',
     onlyAdmin: 'Only an admin can override the release rule.',
+    acceptImages: 'Accept these images…',
+    acceptImage: (name: string) => `I accept: ${name}`,
+    acceptAction: 'Accept and release',
+    acceptHint:
+      'The images stay bad. Your consent holds for this release only, and the audit log records it.',
     override: 'Override…',
     overrideTitle: (id: number) => `Release draft ${id} despite the objections`,
     overrideAction: 'Override and release',
@@ -191,9 +196,8 @@ export const en = {
     draft: 'Draft',
     baseline: 'Released version',
     again: 'This test',
-    missed: 'Defects passed',
+    details: 'Confidence and times',
     escapes: 'Missed, of bad parts that a person chose',
-    unknown: 'unknown',
     noIndependent:
       'A rate of misses needs defects that no model has selected or learned. Add bad parts of your own under Images.',
     falseCalls: 'False calls',

@@ -7,6 +7,8 @@ export const en = {
   dropToKeep: 'Drop images of good and bad parts here. They stay with the product.',
   keepImages: 'Add images',
   labels: { good: 'Good', bad: 'Bad', unlabelled: 'No label' },
+  mistake: { missed: 'Missed', flagged: 'False call' },
+  mistakes: (n: number) => `Mistakes ${n}`,
   openGrid: (n: number) => `Show all ${n}`,
   closeGrid: 'Close the grid',
   gridHint: 'Click images to select them. Hold Shift for a range.',

@@ -1,0 +1,69 @@
+package collection
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// mistakes counts the misses and the false calls on all labelled images (ADR 0177). The page's countMistakes does the
+// same for a recipe that is not saved yet.
+func (r result) mistakes() *assayv1.Mistakes {
+	m := &assayv1.Mistakes{}
+	for _, im := range r.images {
+		label := im.item.Kind.Truth()
+		if label == inspection.TruthUndecided {
+			continue
+		}
+		if im.kept.State == replay.ImageOpen {
+			m.Pending++
+		}
+		if im.kept.Draft == nil {
+			continue
+		}
+		passes := im.Verdict == inspection.Pass
+		if label == inspection.TruthGood {
+			m.Good++
+			if !passes {
+				m.FalseCalls++
+			}
+		} else {
+			m.Bad++
+			if passes {
+				m.Missed++
+			}
+		}
+		switch {
+		case im.source == thresholds.SourceHeldOut || im.source == thresholds.SourceLearned:
+			m.Taught++
+		case im.source == thresholds.SourceRecorded && label == inspection.TruthDefective:
+			m.BadFromLine++
+		}
+	}
+	return m
+}
+
+// CountedVerdict returns a function that gives the verdict by which a collection's test would count an image, if a
+// recipe gives that image a certain judgement. The editor uses it, so that its counts for an unsaved recipe are those
+// of the draft that it would save.
+func CountedVerdict(repo *models.Repository) trial.VerdictCounter {
+	return func(r *inspection.Recipe, it inspection.TestItem, j inspection.Judgement) (_ inspection.Verdict, err error) {
+		if j.Verdict == inspection.Undetermined {
+			return j.Verdict, nil
+		}
+		one := result{images: []image{{item: it}}}
+		one.version.ResolvedRecipe = draft.ResolvedRecipe{Recipe: r, Model: j.Model}
+		if one.taught, err = (Deps{Models: repo}).taughtModels(one.version); err != nil {
+			return inspection.Undetermined, err
+		}
+		judged := replay.ImageOfItem(it)
+		judged.State = replay.ImageSame
+		judged.Draft = &j
+		one.score(replay.Scores{Images: map[string]replay.ReplayImage{it.ID: judged}})
+		return one.images[0].Verdict, nil
+	}
+}

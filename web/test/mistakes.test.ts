@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest'
+import { countMistakes, type Counted } from '../src/console/collection/mistakes.ts'
+
+// TestMistakesCountEveryLabelledImageThatHasAVerdict has the same rules for the node.
+test('a bad image that passes and a good image that does not are mistakes', () => {
+  const verdicts = ['PASS', 'REVIEW', 'FAIL', 'UNDETERMINED', undefined] as const
+  const images = (['good', 'bad', 'unlabelled'] as const).flatMap((label) =>
+    verdicts.map((verdict): Counted => ({ label, verdict, isFitted: true, isFromLine: true })),
+  )
+  expect(countMistakes(images)).toEqual({
+    bad: 4,
+    missed: 1,
+    good: 4,
+    falseCalls: 3,
+    pending: 2,
+    fitted: 8,
+    taught: 0,
+    badFromLine: 4,
+  })
+})
