@@ -11772,6 +11772,11 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
+        mistakes:
+          allOf:
+            - $ref: '#/components/schemas/Mistakes'
+          description: The mistakes on all labelled images, whatever their source.
+          nullable: true
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11792,6 +11797,7 @@ components:
         - relabelled
         - refusedGood
         - notes
+        - mistakes
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -15535,6 +15541,49 @@ components:
       required:
         - ownBytes
         - sharedBytes
+    Mistakes:
+      type: object
+      properties:
+        bad:
+          type: integer
+          format: int32
+        missed:
+          type: integer
+          description: The number of bad images with the outcome MISSED.
+          format: int32
+        good:
+          type: integer
+          format: int32
+        falseCalls:
+          type: integer
+          description: The number of good images that do not pass, including those that the recipe refuses.
+          format: int32
+        pending:
+          type: integer
+          description: The number of labelled images that still wait for their test.
+          format: int32
+        fitted:
+          type: integer
+          description: The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+          format: int32
+        taught:
+          type: integer
+          description: The number of counted images whose part a model was taught from.
+          format: int32
+        badFromLine:
+          type: integer
+          description: The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+          format: int32
+      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`.
+      required:
+        - bad
+        - missed
+        - good
+        - falseCalls
+        - pending
+        - fitted
+        - taught
+        - badFromLine
     ModbusLink:
       type: object
       properties:
@@ -15860,7 +15909,12 @@ components:
           type: array
           items:
             type: string
-          description: The ids of the test set's images whose defects would pass. Empty if the objection has another cause.
+          description: The ids of the test set's images whose defects would pass. Empty if the objection has another cause. Unless `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names.
+        itemNames:
+          type: array
+          items:
+            type: string
+          description: The serial or the file name of each of `items`, in the same order.
       description: One reason why a proposed change may not go into production.
       required:
         - recipe
@@ -15872,6 +15926,7 @@ components:
         - testSet
         - problem
         - items
+        - itemNames
     ObjectionCause:
       description: |-
         - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -17084,6 +17139,11 @@ components:
         ejectOnly:
           type: boolean
           description: True if frames that fail for a called defect stay out of the review queue.
+        classifierClasses:
+          type: array
+          items:
+            type: string
+          description: The names of the classes into which the recipe's classifiers sort.
       description: One recipe at its current revision.
       required:
         - ref
@@ -17107,6 +17167,7 @@ components:
         - noun
         - number
         - ejectOnly
+        - classifierClasses
     RecipeProblem:
       type: object
       properties:
@@ -17486,6 +17547,11 @@ components:
         override:
           type: boolean
           description: Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section.
+        accept:
+          type: array
+          items:
+            type: string
+          description: The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed.
     ReleaseDraftResponse:
       type: object
       properties:
@@ -18593,6 +18659,11 @@ components:
         draft:
           type: string
           description: The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released.
+        accept:
+          type: array
+          items:
+            type: string
+          description: The bad images that the change may newly miss, as in ReleaseDraftRequest.
       required:
         - digest
         - class
@@ -20833,6 +20904,14 @@ components:
           additionalProperties:
             $ref: '#/components/schemas/Tool'
           description: The recipe's tools, so that the client can show the names of their faults.
+        countedVerdict:
+          description: If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        countedLabel:
+          description: The label that the image had for counted_verdict, which no longer holds once the label changes.
+          allOf:
+            - $ref: '#/components/schemas/Truth'
       required:
         - judgement
         - regions
@@ -20841,6 +20920,8 @@ components:
         - sketches
         - readings
         - tools
+        - countedVerdict
+        - countedLabel
     UnconfirmedImage:
       type: object
       properties:

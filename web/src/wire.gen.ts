@@ -4995,6 +4995,8 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
+            /** @description The mistakes on all labelled images, whatever their source. */
+            mistakes: components["schemas"]["Mistakes"] | null;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -6929,6 +6931,43 @@ export interface components {
              */
             sharedBytes: string;
         };
+        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`. */
+        Mistakes: {
+            /** Format: int32 */
+            bad: number;
+            /**
+             * Format: int32
+             * @description The number of bad images with the outcome MISSED.
+             */
+            missed: number;
+            /** Format: int32 */
+            good: number;
+            /**
+             * Format: int32
+             * @description The number of good images that do not pass, including those that the recipe refuses.
+             */
+            falseCalls: number;
+            /**
+             * Format: int32
+             * @description The number of labelled images that still wait for their test.
+             */
+            pending: number;
+            /**
+             * Format: int32
+             * @description The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+             */
+            fitted: number;
+            /**
+             * Format: int32
+             * @description The number of counted images whose part a model was taught from.
+             */
+            taught: number;
+            /**
+             * Format: int32
+             * @description The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+             */
+            badFromLine: number;
+        };
         /** @description The state of the link to the PLC that sends a station's inspection requests. */
         ModbusLink: {
             /** @description The IP address of a Modbus client, or the name of another controller. */
@@ -7103,8 +7142,10 @@ export interface components {
             testSet: string;
             /** @description The code and the parameters of `text`. The code is more specific than `cause`. */
             problem: components["schemas"]["Problem"] | null;
-            /** @description The ids of the test set's images whose defects would pass. Empty if the objection has another cause. */
+            /** @description The ids of the test set's images whose defects would pass. Empty if the objection has another cause. Unless `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names. */
             items: string[];
+            /** @description The serial or the file name of each of `items`, in the same order. */
+            itemNames: string[];
         };
         /**
          * @description - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -7788,6 +7829,8 @@ export interface components {
             number: number;
             /** @description True if frames that fail for a called defect stay out of the review queue. */
             ejectOnly: boolean;
+            /** @description The names of the classes into which the recipe's classifiers sort. */
+            classifierClasses: string[];
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {
@@ -8009,6 +8052,8 @@ export interface components {
             reason?: string;
             /** @description Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section. */
             override?: boolean;
+            /** @description The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed. */
+            accept?: string[];
         };
         ReleaseDraftResponse: {
             /** @description The recipe revisions that became active. This list and `models` are empty if the draft changed nothing. */
@@ -8624,6 +8669,8 @@ export interface components {
             override?: boolean;
             /** @description The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released. */
             draft?: string;
+            /** @description The bad images that the change may newly miss, as in ReleaseDraftRequest. */
+            accept?: string[];
         };
         SaveThresholdsResponse: {
             /**
@@ -9947,6 +9994,10 @@ export interface components {
             tools: {
                 [key: string]: components["schemas"]["Tool"];
             };
+            /** @description If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect. */
+            countedVerdict: components["schemas"]["Verdict"];
+            /** @description The label that the image had for counted_verdict, which no longer holds once the label changes. */
+            countedLabel: components["schemas"]["Truth"];
         };
         /** @description An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of each camera and view is listed. */
         UnconfirmedImage: {
@@ -10554,6 +10605,7 @@ export type MeasuredImage = components['schemas']['MeasuredImage'];
 export type Member = components['schemas']['Member'];
 export type Memory = components['schemas']['Memory'];
 export type MemoryCost = components['schemas']['MemoryCost'];
+export type Mistakes = components['schemas']['Mistakes'];
 export type ModbusLink = components['schemas']['ModbusLink'];
 export type ModeChange = components['schemas']['ModeChange'];
 export type Model = components['schemas']['Model'];

@@ -16,28 +16,25 @@ test.each([
   { byRule: false, accepted: [], waivers: [{ accept: [] }] },
   { byRule: false, accepted: ['a'], waivers: [{ accept: ['a'] }] },
   { byRule: true, accepted: ['a'], waivers: [{ accept: ['a'] }] },
-])(
-  'a refused save is overridden only as accepted: %j',
-  async ({ byRule, accepted, waivers }) => {
-    const held = { draft: '0123456789ab', byRule, lost: 1 }
-    const sent: object[] = []
-    vi.stubGlobal('fetch', async (_: string, init: { body: string }) => {
-      const { override, accept } = JSON.parse(init.body) as { override?: boolean; accept?: string[] }
-      sent.push({ override, accept })
-      return override
-        ? Response.json({ revision: 2 })
-        : Response.json({ message: 'refused', held }, { status: 409 })
-    })
-    const change = {
-      class: '*',
-      thresholds: { reviewAt: 0.9, rejectAt: 2 },
-      by: 'eve',
-      reason: 'why',
-    }
-    const outcome = await releaseWith(accepted as Consent, (waiver) =>
-      saveThresholds(report, { ...change, ...waiver }),
-    ).catch((error: unknown) => error)
-    expect(sent).toEqual(waivers)
-    expect(outcome).toMatchObject(waivers.length > 1 ? { revision: 2 } : { gateError: held })
-  },
-)
+])('a refused save is overridden only as accepted: %j', async ({ byRule, accepted, waivers }) => {
+  const held = { draft: '0123456789ab', byRule, lost: 1 }
+  const sent: object[] = []
+  vi.stubGlobal('fetch', async (_: string, init: { body: string }) => {
+    const { override, accept } = JSON.parse(init.body) as { override?: boolean; accept?: string[] }
+    sent.push({ override, accept })
+    return override
+      ? Response.json({ revision: 2 })
+      : Response.json({ message: 'refused', held }, { status: 409 })
+  })
+  const change = {
+    class: '*',
+    thresholds: { reviewAt: 0.9, rejectAt: 2 },
+    by: 'eve',
+    reason: 'why',
+  }
+  const outcome = await releaseWith(accepted as Consent, (waiver) =>
+    saveThresholds(report, { ...change, ...waiver }),
+  ).catch((error: unknown) => error)
+  expect(sent).toEqual(waivers)
+  expect(outcome).toMatchObject(waivers.length > 1 ? { revision: 2 } : { gateError: held })
+})

@@ -107,7 +107,8 @@ func releaseCommand(a *cli.App) *cobra.Command {
 			resp, err := assayv1.NewDraftServiceClient(conn).ReleaseDraft(ctx, req)
 			if status.Code(err) == codes.FailedPrecondition && !a.JSON {
 				// If this call fails, the refusal below still says what to do.
-				check, _ := assayv1.NewDraftServiceClient(conn).CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: req.GetId()})
+				check, _ := assayv1.NewDraftServiceClient(conn).
+					CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: req.GetId()})
 				cli.PrintTradeOff(ctx, a.Out, conn, req.GetId(), check.GetObjections())
 			}
 			if err != nil {

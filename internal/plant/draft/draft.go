@@ -209,7 +209,7 @@ type GateResult struct {
 	Objections []Objection
 	// Accepted has a sentence for each recipe that names the newly missed images which ReleaseRequest.Accept covers.
 	Accepted []string
-	Reports    []string // Reports lists the IDs of the replays on which the result is based.
+	Reports  []string // Reports lists the IDs of the replays on which the result is based.
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no
 	// longer stored.
 	Unchecked []inspection.Problem

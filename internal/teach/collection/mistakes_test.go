@@ -31,7 +31,10 @@ func TestMistakesCountEveryLabelledImageThatHasAVerdict(t *testing.T) {
 	add(inspection.TestEscape, thresholds.SourceRecorded, inspection.Pass)
 	for _, state := range []replay.ImageState{replay.ImageOpen, replay.ImageMissing, replay.ImageUnjudged} {
 		for _, kind := range []inspection.TestKind{inspection.TestGood, inspection.TestUndecided} {
-			r.images = append(r.images, image{item: inspection.TestItem{Kind: kind}, kept: replay.ReplayImage{State: state}})
+			r.images = append(
+				r.images,
+				image{item: inspection.TestItem{Kind: kind}, kept: replay.ReplayImage{State: state}},
+			)
 		}
 	}
 	want := &assayv1.Mistakes{Bad: 5, Missed: 2, Good: 6, FalseCalls: 3, Pending: 1, Taught: 1, BadFromLine: 1}

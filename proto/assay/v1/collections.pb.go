@@ -314,7 +314,9 @@ type CollectionSummary struct {
 	// The number of good images that the recipe refuses. WidenLimits may offer a remedy.
 	RefusedGood int32 `protobuf:"varint,16,opt,name=refused_good,json=refusedGood,proto3" json:"refused_good,omitempty"`
 	// For a draft with a new version of a taught model, what becomes of the verdict FAIL.
-	Notes         []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
+	// The mistakes on all labelled images, whatever their source.
+	Mistakes      *Mistakes `protobuf:"bytes,100,opt,name=mistakes,proto3" json:"mistakes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +477,121 @@ func (x *CollectionSummary) GetNotes() []*Problem {
 	return nil
 }
 
+func (x *CollectionSummary) GetMistakes() *Mistakes {
+	if x != nil {
+		return x.Mistakes
+	}
+	return nil
+}
+
+// Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image
+// that is gone or still waits for its test is in neither `bad` nor `good`.
+type Mistakes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Bad   int32                  `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`
+	// The number of bad images with the outcome MISSED.
+	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
+	Good   int32 `protobuf:"varint,3,opt,name=good,proto3" json:"good,omitempty"`
+	// The number of good images that do not pass, including those that the recipe refuses.
+	FalseCalls int32 `protobuf:"varint,4,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// The number of labelled images that still wait for their test.
+	Pending int32 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
+	// The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+	Fitted int32 `protobuf:"varint,6,opt,name=fitted,proto3" json:"fitted,omitempty"`
+	// The number of counted images whose part a model was taught from.
+	Taught int32 `protobuf:"varint,7,opt,name=taught,proto3" json:"taught,omitempty"`
+	// The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+	BadFromLine   int32 `protobuf:"varint,8,opt,name=bad_from_line,json=badFromLine,proto3" json:"bad_from_line,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Mistakes) Reset() {
+	*x = Mistakes{}
+	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Mistakes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Mistakes) ProtoMessage() {}
+
+func (x *Mistakes) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Mistakes.ProtoReflect.Descriptor instead.
+func (*Mistakes) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Mistakes) GetBad() int32 {
+	if x != nil {
+		return x.Bad
+	}
+	return 0
+}
+
+func (x *Mistakes) GetMissed() int32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *Mistakes) GetGood() int32 {
+	if x != nil {
+		return x.Good
+	}
+	return 0
+}
+
+func (x *Mistakes) GetFalseCalls() int32 {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return 0
+}
+
+func (x *Mistakes) GetPending() int32 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Mistakes) GetFitted() int32 {
+	if x != nil {
+		return x.Fitted
+	}
+	return 0
+}
+
+func (x *Mistakes) GetTaught() int32 {
+	if x != nil {
+		return x.Taught
+	}
+	return 0
+}
+
+func (x *Mistakes) GetBadFromLine() int32 {
+	if x != nil {
+		return x.BadFromLine
+	}
+	return 0
+}
+
 // Counts the judged physical parts of one source.
 type SourceCounts struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -491,7 +608,7 @@ type SourceCounts struct {
 
 func (x *SourceCounts) Reset() {
 	*x = SourceCounts{}
-	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	mi := &file_assay_v1_collections_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +620,7 @@ func (x *SourceCounts) String() string {
 func (*SourceCounts) ProtoMessage() {}
 
 func (x *SourceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	mi := &file_assay_v1_collections_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +633,7 @@ func (x *SourceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceCounts.ProtoReflect.Descriptor instead.
 func (*SourceCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SourceCounts) GetSource() ScoreSource {
@@ -583,7 +700,7 @@ type CollectionImage struct {
 
 func (x *CollectionImage) Reset() {
 	*x = CollectionImage{}
-	mi := &file_assay_v1_collections_proto_msgTypes[4]
+	mi := &file_assay_v1_collections_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -595,7 +712,7 @@ func (x *CollectionImage) String() string {
 func (*CollectionImage) ProtoMessage() {}
 
 func (x *CollectionImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[4]
+	mi := &file_assay_v1_collections_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -608,7 +725,7 @@ func (x *CollectionImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectionImage.ProtoReflect.Descriptor instead.
 func (*CollectionImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CollectionImage) GetItem() *TestItem {
@@ -701,7 +818,7 @@ type TestCollectionRequest struct {
 
 func (x *TestCollectionRequest) Reset() {
 	*x = TestCollectionRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[5]
+	mi := &file_assay_v1_collections_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +830,7 @@ func (x *TestCollectionRequest) String() string {
 func (*TestCollectionRequest) ProtoMessage() {}
 
 func (x *TestCollectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[5]
+	mi := &file_assay_v1_collections_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +843,7 @@ func (x *TestCollectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestCollectionRequest.ProtoReflect.Descriptor instead.
 func (*TestCollectionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TestCollectionRequest) GetRecipe() string {
@@ -759,7 +876,7 @@ type TestCollectionResponse struct {
 
 func (x *TestCollectionResponse) Reset() {
 	*x = TestCollectionResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[6]
+	mi := &file_assay_v1_collections_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +888,7 @@ func (x *TestCollectionResponse) String() string {
 func (*TestCollectionResponse) ProtoMessage() {}
 
 func (x *TestCollectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[6]
+	mi := &file_assay_v1_collections_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +901,7 @@ func (x *TestCollectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestCollectionResponse.ProtoReflect.Descriptor instead.
 func (*TestCollectionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TestCollectionResponse) GetSummary() *CollectionSummary {
@@ -807,7 +924,7 @@ type GetCollectionScoresRequest struct {
 
 func (x *GetCollectionScoresRequest) Reset() {
 	*x = GetCollectionScoresRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[7]
+	mi := &file_assay_v1_collections_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +936,7 @@ func (x *GetCollectionScoresRequest) String() string {
 func (*GetCollectionScoresRequest) ProtoMessage() {}
 
 func (x *GetCollectionScoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[7]
+	mi := &file_assay_v1_collections_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +949,7 @@ func (x *GetCollectionScoresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCollectionScoresRequest.ProtoReflect.Descriptor instead.
 func (*GetCollectionScoresRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetCollectionScoresRequest) GetRecipe() string {
@@ -869,7 +986,7 @@ type TryCollectionImageRequest struct {
 
 func (x *TryCollectionImageRequest) Reset() {
 	*x = TryCollectionImageRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[8]
+	mi := &file_assay_v1_collections_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -881,7 +998,7 @@ func (x *TryCollectionImageRequest) String() string {
 func (*TryCollectionImageRequest) ProtoMessage() {}
 
 func (x *TryCollectionImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[8]
+	mi := &file_assay_v1_collections_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -894,7 +1011,7 @@ func (x *TryCollectionImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryCollectionImageRequest.ProtoReflect.Descriptor instead.
 func (*TryCollectionImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TryCollectionImageRequest) GetRecipe() string {
@@ -964,7 +1081,7 @@ type TeachCollectionRequest struct {
 
 func (x *TeachCollectionRequest) Reset() {
 	*x = TeachCollectionRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[9]
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1093,7 @@ func (x *TeachCollectionRequest) String() string {
 func (*TeachCollectionRequest) ProtoMessage() {}
 
 func (x *TeachCollectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[9]
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1106,7 @@ func (x *TeachCollectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachCollectionRequest.ProtoReflect.Descriptor instead.
 func (*TeachCollectionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TeachCollectionRequest) GetRecipe() string {
@@ -1125,7 +1242,7 @@ type NewProduct struct {
 
 func (x *NewProduct) Reset() {
 	*x = NewProduct{}
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1137,7 +1254,7 @@ func (x *NewProduct) String() string {
 func (*NewProduct) ProtoMessage() {}
 
 func (x *NewProduct) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1150,7 +1267,7 @@ func (x *NewProduct) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewProduct.ProtoReflect.Descriptor instead.
 func (*NewProduct) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NewProduct) GetAlign() string {
@@ -1226,7 +1343,7 @@ type TeachCollectionResponse struct {
 
 func (x *TeachCollectionResponse) Reset() {
 	*x = TeachCollectionResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1355,7 @@ func (x *TeachCollectionResponse) String() string {
 func (*TeachCollectionResponse) ProtoMessage() {}
 
 func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1368,7 @@ func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachCollectionResponse.ProtoReflect.Descriptor instead.
 func (*TeachCollectionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TeachCollectionResponse) GetDraft() string {
@@ -1345,7 +1462,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1474,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1487,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -1410,7 +1527,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1539,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1552,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1477,7 +1594,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1606,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1619,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -1536,7 +1653,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1665,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1678,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -1620,7 +1737,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1749,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1762,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -1714,7 +1831,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1843,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1856,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -1785,7 +1902,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1914,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1927,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -1849,7 +1966,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +1978,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +1991,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
@@ -1891,7 +2008,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xfb\x05\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xab\x06\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -1917,10 +2034,21 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"relabelled\x18\x0f \x01(\x05R\n" +
 	"relabelled\x12!\n" +
 	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
-	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x1a:\n" +
+	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x12.\n" +
+	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x01\n" +
+	"\bMistakes\x12\x10\n" +
+	"\x03bad\x18\x01 \x01(\x05R\x03bad\x12\x16\n" +
+	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x12\n" +
+	"\x04good\x18\x03 \x01(\x05R\x04good\x12\x1f\n" +
+	"\vfalse_calls\x18\x04 \x01(\x05R\n" +
+	"falseCalls\x12\x18\n" +
+	"\apending\x18\x05 \x01(\x05R\apending\x12\x16\n" +
+	"\x06fitted\x18\x06 \x01(\x05R\x06fitted\x12\x16\n" +
+	"\x06taught\x18\a \x01(\x05R\x06taught\x12\"\n" +
+	"\rbad_from_line\x18\b \x01(\x05R\vbadFromLine\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
@@ -2075,98 +2203,100 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
 	(*GetCollectionRequest)(nil),       // 2: assay.v1.GetCollectionRequest
 	(*GetCollectionResponse)(nil),      // 3: assay.v1.GetCollectionResponse
 	(*CollectionSummary)(nil),          // 4: assay.v1.CollectionSummary
-	(*SourceCounts)(nil),               // 5: assay.v1.SourceCounts
-	(*CollectionImage)(nil),            // 6: assay.v1.CollectionImage
-	(*TestCollectionRequest)(nil),      // 7: assay.v1.TestCollectionRequest
-	(*TestCollectionResponse)(nil),     // 8: assay.v1.TestCollectionResponse
-	(*GetCollectionScoresRequest)(nil), // 9: assay.v1.GetCollectionScoresRequest
-	(*TryCollectionImageRequest)(nil),  // 10: assay.v1.TryCollectionImageRequest
-	(*TeachCollectionRequest)(nil),     // 11: assay.v1.TeachCollectionRequest
-	(*NewProduct)(nil),                 // 12: assay.v1.NewProduct
-	(*TeachCollectionResponse)(nil),    // 13: assay.v1.TeachCollectionResponse
-	(*ClassReport)(nil),                // 14: assay.v1.ClassReport
-	(*ClassExample)(nil),               // 15: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 16: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 17: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 18: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 19: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 20: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 21: assay.v1.CollectImagesResponse
-	nil,                                // 22: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 23: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 24: assay.v1.ModelRef
-	(*Problem)(nil),                    // 25: assay.v1.Problem
-	(ScoreSource)(0),                   // 26: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 27: assay.v1.TestItem
-	(Verdict)(0),                       // 28: assay.v1.Verdict
-	(*Box)(nil),                        // 29: assay.v1.Box
-	(*EditedRecipe)(nil),               // 30: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 31: google.protobuf.Duration
-	(*Point)(nil),                      // 32: assay.v1.Point
-	(*ScreenedImage)(nil),              // 33: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 34: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 35: assay.v1.RuleChange
-	(*GetScoresResponse)(nil),          // 36: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 37: assay.v1.TryImageResponse
+	(*Mistakes)(nil),                   // 5: assay.v1.Mistakes
+	(*SourceCounts)(nil),               // 6: assay.v1.SourceCounts
+	(*CollectionImage)(nil),            // 7: assay.v1.CollectionImage
+	(*TestCollectionRequest)(nil),      // 8: assay.v1.TestCollectionRequest
+	(*TestCollectionResponse)(nil),     // 9: assay.v1.TestCollectionResponse
+	(*GetCollectionScoresRequest)(nil), // 10: assay.v1.GetCollectionScoresRequest
+	(*TryCollectionImageRequest)(nil),  // 11: assay.v1.TryCollectionImageRequest
+	(*TeachCollectionRequest)(nil),     // 12: assay.v1.TeachCollectionRequest
+	(*NewProduct)(nil),                 // 13: assay.v1.NewProduct
+	(*TeachCollectionResponse)(nil),    // 14: assay.v1.TeachCollectionResponse
+	(*ClassReport)(nil),                // 15: assay.v1.ClassReport
+	(*ClassExample)(nil),               // 16: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 17: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 18: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 19: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 20: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 21: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 22: assay.v1.CollectImagesResponse
+	nil,                                // 23: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 24: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 25: assay.v1.ModelRef
+	(*Problem)(nil),                    // 26: assay.v1.Problem
+	(ScoreSource)(0),                   // 27: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 28: assay.v1.TestItem
+	(Verdict)(0),                       // 29: assay.v1.Verdict
+	(*Box)(nil),                        // 30: assay.v1.Box
+	(*EditedRecipe)(nil),               // 31: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 32: google.protobuf.Duration
+	(*Point)(nil),                      // 33: assay.v1.Point
+	(*ScreenedImage)(nil),              // 34: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 35: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 36: assay.v1.RuleChange
+	(*GetScoresResponse)(nil),          // 37: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 38: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	23, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	24, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
-	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
+	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
+	24, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	25, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	22, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	25, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
-	26, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	27, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
-	1,  // 10: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	28, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	26, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	25, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	29, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
-	4,  // 15: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	30, // 16: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 17: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	31, // 18: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	29, // 19: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	29, // 20: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	32, // 21: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	24, // 22: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	33, // 23: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	34, // 24: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	35, // 25: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	25, // 26: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
-	14, // 27: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
-	15, // 28: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	16, // 29: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	19, // 30: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 31: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 32: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 33: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 34: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 35: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	17, // 36: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	20, // 37: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 38: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 39: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	36, // 40: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	37, // 41: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	13, // 42: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	18, // 43: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	21, // 44: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	38, // [38:45] is the sub-list for method output_type
-	31, // [31:38] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	23, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	26, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
+	27, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	28, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
+	29, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	27, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	26, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	30, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	31, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
+	32, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	30, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	30, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	33, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	25, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	34, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	35, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	36, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	26, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	15, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	16, // 29: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	17, // 30: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	20, // 31: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 32: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 33: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 34: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 35: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 36: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	18, // 37: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	21, // 38: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 39: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 40: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	37, // 41: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	38, // 42: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 43: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	19, // 44: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	22, // 45: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	39, // [39:46] is the sub-list for method output_type
+	32, // [32:39] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2180,17 +2310,17 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
-	file_assay_v1_collections_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[5].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1074,8 +1074,11 @@ type Objection struct {
 	TestSet string `protobuf:"bytes,7,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	// The code and the parameters of `text`. The code is more specific than `cause`.
 	Problem *Problem `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
-	// The ids of the test set's images whose defects would pass. Empty if the objection has another cause.
-	Items         []string `protobuf:"bytes,9,rep,name=items,proto3" json:"items,omitempty"`
+	// The ids of the test set's images whose defects would pass. Empty if the objection has another cause. Unless
+	// `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names.
+	Items []string `protobuf:"bytes,9,rep,name=items,proto3" json:"items,omitempty"`
+	// The serial or the file name of each of `items`, in the same order.
+	ItemNames     []string `protobuf:"bytes,100,rep,name=item_names,json=itemNames,proto3" json:"item_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1169,6 +1172,13 @@ func (x *Objection) GetProblem() *Problem {
 func (x *Objection) GetItems() []string {
 	if x != nil {
 		return x.Items
+	}
+	return nil
+}
+
+func (x *Objection) GetItemNames() []string {
+	if x != nil {
+		return x.ItemNames
 	}
 	return nil
 }
@@ -1287,7 +1297,11 @@ type ReleaseDraftRequest struct {
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release`
 	// section.
-	Override      bool `protobuf:"varint,4,opt,name=override,proto3" json:"override,omitempty"`
+	Override bool `protobuf:"varint,4,opt,name=override,proto3" json:"override,omitempty"`
+	// The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in
+	// Objection.item_names if no other of those images has that name. The consent holds for this release only, and the
+	// audit log records it. The images stay bad, and a release rule counts them as missed.
+	Accept        []string `protobuf:"bytes,100,rep,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1348,6 +1362,13 @@ func (x *ReleaseDraftRequest) GetOverride() bool {
 		return x.Override
 	}
 	return false
+}
+
+func (x *ReleaseDraftRequest) GetAccept() []string {
+	if x != nil {
+		return x.Accept
+	}
+	return nil
 }
 
 type ReleaseDraftResponse struct {
@@ -1814,7 +1835,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12@\n" +
 	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\x12'\n" +
-	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\x8c\x02\n" +
+	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xab\x02\n" +
 	"\tObjection\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
@@ -1824,18 +1845,21 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x06report\x18\x06 \x01(\tR\x06report\x12\x19\n" +
 	"\btest_set\x18\a \x01(\tR\atestSet\x12+\n" +
 	"\aproblem\x18\b \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x14\n" +
-	"\x05items\x18\t \x03(\tR\x05items\"M\n" +
+	"\x05items\x18\t \x03(\tR\x05items\x12\x1d\n" +
+	"\n" +
+	"item_names\x18d \x03(\tR\titemNames\"M\n" +
 	"\x13DiscardDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"=\n" +
 	"\x14DiscardDraftResponse\x12%\n" +
-	"\x05draft\x18\x01 \x01(\v2\x0f.assay.v1.DraftR\x05draft\"i\n" +
+	"\x05draft\x18\x01 \x01(\v2\x0f.assay.v1.DraftR\x05draft\"\x81\x01\n" +
 	"\x13ReleaseDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boverride\x18\x04 \x01(\bR\boverride\"\xeb\x01\n" +
+	"\boverride\x18\x04 \x01(\bR\boverride\x12\x16\n" +
+	"\x06accept\x18d \x03(\tR\x06accept\"\xeb\x01\n" +
 	"\x14ReleaseDraftResponse\x12,\n" +
 	"\arecipes\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\arecipes\x12*\n" +
 	"\x06models\x18\x02 \x03(\v2\x12.assay.v1.ModelRefR\x06models\x12\x1a\n" +

@@ -67,9 +67,11 @@ type Recipe struct {
 	// The number by which a PLC selects the recipe, or 0 if it has none.
 	Number uint32 `protobuf:"varint,21,opt,name=number,proto3" json:"number,omitempty"`
 	// True if frames that fail for a called defect stay out of the review queue.
-	EjectOnly     bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	EjectOnly bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
+	// The names of the classes into which the recipe's classifiers sort.
+	ClassifierClasses []string `protobuf:"bytes,100,rep,name=classifier_classes,json=classifierClasses,proto3" json:"classifier_classes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Recipe) Reset() {
@@ -247,6 +249,13 @@ func (x *Recipe) GetEjectOnly() bool {
 		return x.EjectOnly
 	}
 	return false
+}
+
+func (x *Recipe) GetClassifierClasses() []string {
+	if x != nil {
+		return x.ClassifierClasses
+	}
+	return nil
 }
 
 // One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
@@ -1587,7 +1596,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc7\b\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf6\b\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1614,7 +1623,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x12\x16\n" +
 	"\x06number\x18\x15 \x01(\rR\x06number\x12\x1d\n" +
 	"\n" +
-	"eject_only\x18\x1b \x01(\bR\tejectOnly\x1aO\n" +
+	"eject_only\x18\x1b \x01(\bR\tejectOnly\x12-\n" +
+	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +

@@ -776,7 +776,9 @@ type SaveThresholdsRequest struct {
 	// Make the change even if it fails the release checks (see DraftService). A reason is then required.
 	Override bool `protobuf:"varint,9,opt,name=override,proto3" json:"override,omitempty"`
 	// The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released.
-	Draft         string `protobuf:"bytes,10,opt,name=draft,proto3" json:"draft,omitempty"`
+	Draft string `protobuf:"bytes,10,opt,name=draft,proto3" json:"draft,omitempty"`
+	// The bad images that the change may newly miss, as in ReleaseDraftRequest.
+	Accept        []string `protobuf:"bytes,100,rep,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -879,6 +881,13 @@ func (x *SaveThresholdsRequest) GetDraft() string {
 		return x.Draft
 	}
 	return ""
+}
+
+func (x *SaveThresholdsRequest) GetAccept() []string {
+	if x != nil {
+		return x.Accept
+	}
+	return nil
 }
 
 type SaveThresholdsResponse struct {
@@ -1053,7 +1062,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x05saved\x18\t \x01(\x05R\x05saved\x12-\n" +
 	"\x12undecided_released\x18\n" +
 	" \x01(\x05R\x11undecidedReleased\x12(\n" +
-	"\aescapes\x18\v \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xa9\x02\n" +
+	"\aescapes\x18\v \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xc1\x02\n" +
 	"\x15SaveThresholdsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12!\n" +
@@ -1067,7 +1076,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
 	"\boverride\x18\t \x01(\bR\boverride\x12\x14\n" +
 	"\x05draft\x18\n" +
-	" \x01(\tR\x05draft\"\xaf\x02\n" +
+	" \x01(\tR\x05draft\x12\x16\n" +
+	"\x06accept\x18d \x03(\tR\x06accept\"\xaf\x02\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x05R\brevision\x12\x18\n" +
 	"\awarning\x18\x02 \x01(\tR\awarning\x124\n" +

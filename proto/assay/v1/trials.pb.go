@@ -481,7 +481,13 @@ type TryImageResponse struct {
 	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
 	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The recipe's tools, so that the client can show the names of their faults.
-	Tools         map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Tools map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// If the request names a test item, the verdict by which CollectionService would count that image. It differs from
+	// the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than
+	// its confirmed defect.
+	CountedVerdict Verdict `protobuf:"varint,100,opt,name=counted_verdict,json=countedVerdict,proto3,enum=assay.v1.Verdict" json:"counted_verdict,omitempty"`
+	// The label that the image had for counted_verdict, which no longer holds once the label changes.
+	CountedLabel  Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -563,6 +569,20 @@ func (x *TryImageResponse) GetTools() map[string]*Tool {
 		return x.Tools
 	}
 	return nil
+}
+
+func (x *TryImageResponse) GetCountedVerdict() Verdict {
+	if x != nil {
+		return x.CountedVerdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *TryImageResponse) GetCountedLabel() Truth {
+	if x != nil {
+		return x.CountedLabel
+	}
+	return Truth_TRUTH_UNSPECIFIED
 }
 
 // One number that a tool has measured in an image.
@@ -1365,7 +1385,7 @@ var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
+	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
@@ -1403,7 +1423,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x04\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1411,7 +1431,9 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
 	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\x122\n" +
 	"\breadings\x18\x1e \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12;\n" +
-	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x1aH\n" +
+	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12:\n" +
+	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
+	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
@@ -1513,9 +1535,11 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*Judgement)(nil),             // 23: assay.v1.Judgement
 	(*Region)(nil),                // 24: assay.v1.Region
 	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(*Box)(nil),                   // 26: assay.v1.Box
-	(*Point)(nil),                 // 27: assay.v1.Point
-	(*Tool)(nil),                  // 28: assay.v1.Tool
+	(Verdict)(0),                  // 26: assay.v1.Verdict
+	(Truth)(0),                    // 27: assay.v1.Truth
+	(*Box)(nil),                   // 28: assay.v1.Box
+	(*Point)(nil),                 // 29: assay.v1.Point
+	(*Tool)(nil),                  // 30: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
 	21, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
@@ -1531,25 +1555,27 @@ var file_assay_v1_trials_proto_depIdxs = []int32{
 	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
 	19, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	20, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	26, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	27, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	28, // 26: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	26, // 13: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	27, // 14: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	6,  // 15: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 16: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 17: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	10, // 18: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	11, // 19: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	20, // 20: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 21: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	28, // 22: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	17, // 23: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	15, // 24: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	16, // 25: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	17, // 26: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	29, // 27: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	30, // 28: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1559,6 +1585,7 @@ func file_assay_v1_trials_proto_init() {
 	}
 	file_assay_v1_calibrations_proto_init()
 	file_assay_v1_recipes_proto_init()
+	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}

@@ -121,7 +121,9 @@ export function DefectMap({ data }: { data: LineData }) {
     return (
       <section className="line-card">
         <h2>{t.statistics.map}</h2>
-        <p className="muted">{t.statistics[data.locations.length > 0 ? 'noPlaces' : 'noDefects']}</p>
+        <p className="muted">
+          {t.statistics[data.locations.length > 0 ? 'noPlaces' : 'noDefects']}
+        </p>
       </section>
     )
   }

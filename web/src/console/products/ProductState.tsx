@@ -68,8 +68,8 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
     <>
       {withLimits ? <CountsWithLimits summary={summary!} /> : <MistakeCounts now={mistakes} />}{' '}
       {!mayHaveBad && <span>{text.untested}</span>}{' '}
-      {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>}{' '}
-      {problem && <b>{text.testStopped}</b>} {relabelled > 0 && <b>{text.teachAgain}</b>}
+      {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>} {problem && <b>{text.testStopped}</b>}{' '}
+      {relabelled > 0 && <b>{text.teachAgain}</b>}
     </>
   )
   if (mayHaveBad || relabelled > 0) return ofCollection

@@ -181,9 +181,9 @@ export function Editor({
       const id = isMoved ? (await saveThresholds(report, change)).draft : report.draft
       onDraft(id)
       return longCall('POST /v1/drafts/{id}/release', {
-          path: { id },
-          body: { by: operator, reason, accept: missed },
-        })
+        path: { id },
+        body: { by: operator, reason, accept: missed },
+      })
     }
     run(() =>
       send().then(onReleased, (refusal: unknown) => {

@@ -267,7 +267,12 @@ export function Release(props: Props) {
         </div>
       )}
       {dialog && check && (
-        <ReleaseDialog {...props} {...{ check, mistakes }} accepts={dialog === 'accept'} onClose={close} />
+        <ReleaseDialog
+          {...props}
+          {...{ check, mistakes }}
+          accepts={dialog === 'accept'}
+          onClose={close}
+        />
       )}
     </>
   )

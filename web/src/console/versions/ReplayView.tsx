@@ -128,7 +128,9 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
             ? [{ title: text.refused, cell: (it: Side) => it.score.refused }]
             : []),
           // For labelled images, this column would only repeat the mistakes.
-          ...(of.undecided > 0 ? [{ title: text.passed, cell: (it: Side) => it.score.passed }] : []),
+          ...(of.undecided > 0
+            ? [{ title: text.passed, cell: (it: Side) => it.score.passed }]
+            : []),
         ]}
       />
     </>
@@ -179,10 +181,10 @@ function Report({ replay, report, withCounts }: ReportProps) {
       </dl>
       {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}
       <Fold title={text.details}>
-      <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
-      <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
-      {report.all.draft.escapes.of === 0 && <p className="muted">{text.noIndependent}</p>}
-</Fold>
+        <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
+        <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
+        {report.all.draft.escapes.of === 0 && <p className="muted">{text.noIndependent}</p>}
+      </Fold>
     </>
   )
 }
@@ -259,7 +261,13 @@ export function ReplayView({ id, user, recipe, reveal, countedSet, onEnded }: Pr
                   <NodeText>{replay.detail}</NodeText>
                 </p>
               )}
-              {replay.report && <Report replay={replay} report={replay.report} withCounts={replay.testSet !== countedSet} />}
+              {replay.report && (
+                <Report
+                  replay={replay}
+                  report={replay.report}
+                  withCounts={replay.testSet !== countedSet}
+                />
+              )}
               {replay.report && replay.report.images > 0 && (
                 <ReplayImages replay={replay} report={replay.report} recipe={recipe} />
               )}

@@ -226,13 +226,11 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
               labelling?.select([]) // a hidden image must not get a label
             }}
           >
-            {options.map(
-              ([value, title]) => (
-                <option key={value} value={value}>
-                  {title}
-                </option>
-              ),
-            )}
+            {options.map(([value, title]) => (
+              <option key={value} value={value}>
+                {title}
+              </option>
+            ))}
           </select>
         </label>
       )}
@@ -314,7 +312,11 @@ export function Sample(props: SampleProps) {
   const outcome = [verdict && t.verdicts[verdict], mistake && text.mistake[mistake]].filter(Boolean)
   const title = outcome.length > 0 ? `${name}: ${outcome.join(' · ')}` : name
   const caption = name.split('/').at(-1)
-  const badge = verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>
+  const badge = verdict ? (
+    <VerdictBadge verdict={verdict}>{caption}</VerdictBadge>
+  ) : (
+    <span>{caption}</span>
+  )
   return (
     <button
       ref={button}
