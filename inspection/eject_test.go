@@ -53,3 +53,19 @@ func TestEjectOnlyKeepsOnlyFailedDefectsOutOfTheQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestEjectingWithoutALimitForTheLightIsWarnedOf(t *testing.T) {
+	for _, c := range []struct {
+		recipe   Recipe
+		warnings int
+	}{
+		{Recipe{}, 0},
+		{Recipe{EjectOnly: true}, 1},
+		{Recipe{EjectOnly: true, Image: ImageLimits{MinMean: new(0.0), MaxMean: new(200.0)}}, 1},
+		{Recipe{EjectOnly: true, Image: ImageLimits{MinMean: new(90.0)}}, 0},
+	} {
+		if got := c.recipe.EjectWarnings(); len(got) != c.warnings || len(c.recipe.Risks()) > 0 {
+			t.Errorf("%+v: got %v, want %d warnings and no risk", c.recipe.Image, got, c.warnings)
+		}
+	}
+}

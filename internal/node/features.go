@@ -73,13 +73,14 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Node:        n.cfg.Name(),
 		Catalog:     n.catalog,
 		Engine:      n.engine,
-		Teacher:     learner,
 		LocalTime:   func() time.Time { return n.localTime(0) },
 		Store:       n.store,
 		Images:      images,
 		Sets:        sets,
 		Calibration: n.bindings.CalibrationOfResult,
 		WouldStop:   n.bindings.WouldStop,
+
+		CountedVerdict: collection.CountedVerdict(n.models.Repository()),
 	})
 	n.onClose(func(context.Context) error {
 		trials.Close()

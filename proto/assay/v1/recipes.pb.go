@@ -67,9 +67,11 @@ type Recipe struct {
 	// The number by which a PLC selects the recipe, or 0 if it has none.
 	Number uint32 `protobuf:"varint,21,opt,name=number,proto3" json:"number,omitempty"`
 	// True if frames that fail for a called defect stay out of the review queue.
-	EjectOnly     bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	EjectOnly bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
+	// The names of the classes into which the recipe's classifiers sort.
+	ClassifierClasses []string `protobuf:"bytes,100,rep,name=classifier_classes,json=classifierClasses,proto3" json:"classifier_classes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Recipe) Reset() {
@@ -249,6 +251,13 @@ func (x *Recipe) GetEjectOnly() bool {
 	return false
 }
 
+func (x *Recipe) GetClassifierClasses() []string {
+	if x != nil {
+		return x.ClassifierClasses
+	}
+	return nil
+}
+
 // One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
 type Tool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -269,7 +278,9 @@ type Tool struct {
 	// above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
 	Faults map[string]*FaultName `protobuf:"bytes,30,rep,name=faults,proto3" json:"faults,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The values to which the names for "too_low" and "too_high" apply.
-	NamedValues   []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
+	NamedValues []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
+	// The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
+	NumberNames   []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -356,6 +367,13 @@ func (x *Tool) GetFaults() map[string]*FaultName {
 func (x *Tool) GetNamedValues() []string {
 	if x != nil {
 		return x.NamedValues
+	}
+	return nil
+}
+
+func (x *Tool) GetNumberNames() []string {
+	if x != nil {
+		return x.NumberNames
 	}
 	return nil
 }
@@ -1587,7 +1605,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc7\b\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf6\b\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1614,7 +1632,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x12\x16\n" +
 	"\x06number\x18\x15 \x01(\rR\x06number\x12\x1d\n" +
 	"\n" +
-	"eject_only\x18\x1b \x01(\bR\tejectOnly\x1aO\n" +
+	"eject_only\x18\x1b \x01(\bR\tejectOnly\x12-\n" +
+	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
@@ -1627,7 +1646,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x03\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
@@ -1637,7 +1656,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\vsets_serial\x18\x06 \x01(\bR\n" +
 	"setsSerial\x122\n" +
 	"\x06faults\x18\x1e \x03(\v2\x1a.assay.v1.Tool.FaultsEntryR\x06faults\x12!\n" +
-	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x1aO\n" +
+	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x12!\n" +
+	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1aN\n" +

@@ -478,10 +478,20 @@ type TryImageResponse struct {
 	// The drawings or suggested settings for each region that has a tool. They are returned only if the request sets
 	// `sketch` or `propose`.
 	Sketches []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
-	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has
+	// only those of its brightness.
 	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The recipe's tools, so that the client can show the names of their faults.
-	Tools         map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Tools map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty
+	// if the image could not be measured.
+	ImageLimits map[string]float64 `protobuf:"bytes,90,rep,name=image_limits,json=imageLimits,proto3" json:"image_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	// If the request names a test item, the verdict by which CollectionService would count that image. It differs from
+	// the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than
+	// its confirmed defect.
+	CountedVerdict Verdict `protobuf:"varint,100,opt,name=counted_verdict,json=countedVerdict,proto3,enum=assay.v1.Verdict" json:"counted_verdict,omitempty"`
+	// The label that the image had for counted_verdict, which no longer holds once the label changes.
+	CountedLabel  Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -565,10 +575,32 @@ func (x *TryImageResponse) GetTools() map[string]*Tool {
 	return nil
 }
 
+func (x *TryImageResponse) GetImageLimits() map[string]float64 {
+	if x != nil {
+		return x.ImageLimits
+	}
+	return nil
+}
+
+func (x *TryImageResponse) GetCountedVerdict() Verdict {
+	if x != nil {
+		return x.CountedVerdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *TryImageResponse) GetCountedLabel() Truth {
+	if x != nil {
+		return x.CountedLabel
+	}
+	return Truth_TRUTH_UNSPECIFIED
+}
+
 // One number that a tool has measured in an image.
 type LimitReading struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for a number of the whole image, such as its mean brightness.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The name of a recorded value, or of another number that has limits, such as grey_outside.
 	Name   string  `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Number float64 `protobuf:"fixed64,3,opt,name=number,proto3" json:"number,omitempty"`
@@ -809,7 +841,8 @@ func (x *ProposeLimitsResponse) GetOutliers() []*LimitOutlier {
 // The new limits of one tool.
 type ProposedLimits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for the recipe's image limits, whose keys are in the section `image`.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0.
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// The indices of the images from which the values come.
@@ -1361,538 +1394,11 @@ func (x *SketchMark) GetLabel() string {
 	return ""
 }
 
-type TeachToolRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
-	// The name of the tool whose model is to be trained. All regions that use this model supply training images. Leave it
-	// empty for a recipe without tools.
-	Tool string `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
-	// The ids of recorded results whose images are used for training, in addition to the uploaded images.
-	Results []string `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
-	// The side of the part that the uploaded images show, as a camera would name it.
-	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
-	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
-	// The model type: standard (faster) or fine (more accurate). If neither grade nor size is set, both are chosen
-	// automatically.
-	Grade string `protobuf:"bytes,6,opt,name=grade,proto3" json:"grade,omitempty"`
-	// Whether the model ignores the parts' colour, so that the light may change its colour. If the field is absent, the
-	// model compares colours, unless its active version was taught to ignore them.
-	IgnoreColour *bool `protobuf:"varint,50,opt,name=ignore_colour,json=ignoreColour,proto3,oneof" json:"ignore_colour,omitempty"`
-	// The requester's name. If the caller has a credential, the credential's name is used instead.
-	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
-	// Says which images show bad parts. If the tool has several regions, mark the defective regions with boxes. A bad
-	// part's unmarked regions are not used for training.
-	Labels []*SampleLabel `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty"`
-	// The time from one part to the next. Absent: one second is assumed.
-	CycleTime *durationpb.Duration `protobuf:"bytes,9,opt,name=cycle_time,json=cycleTime,proto3" json:"cycle_time,omitempty"`
-	// The side of the model's input in px.
-	Size int32 `protobuf:"varint,10,opt,name=size,proto3" json:"size,omitempty"`
-	// Only check the images for problems, and guess where the defects are. No model is saved.
-	DryRun bool `protobuf:"varint,11,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request gets
-	// the first request's answer. Use a new key for different images or settings.
-	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
-	// Also add the training images to the recipe's test set. To see the training report first, leave this unset. Then
-	// repeat the request with the same `job` and this field set.
-	AddToTestSet bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
-	// Also teach from the images that the recipe's collection has for teaching. Their indices follow those of `results`.
-	FromCollection bool `protobuf:"varint,14,opt,name=from_collection,json=fromCollection,proto3" json:"from_collection,omitempty"`
-	// For a classifier, the classes of the uploaded images and of `results`, with one entry for each image in that order.
-	Classes       []*ImageClasses `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TeachToolRequest) Reset() {
-	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TeachToolRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TeachToolRequest) ProtoMessage() {}
-
-func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
-func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
-}
-
-func (x *TeachToolRequest) GetEdited() *EditedRecipe {
-	if x != nil {
-		return x.Edited
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetTool() string {
-	if x != nil {
-		return x.Tool
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetResults() []string {
-	if x != nil {
-		return x.Results
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetView() string {
-	if x != nil {
-		return x.View
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetReference() string {
-	if x != nil {
-		return x.Reference
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetGrade() string {
-	if x != nil {
-		return x.Grade
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetIgnoreColour() bool {
-	if x != nil && x.IgnoreColour != nil {
-		return *x.IgnoreColour
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetBy() string {
-	if x != nil {
-		return x.By
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetLabels() []*SampleLabel {
-	if x != nil {
-		return x.Labels
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetCycleTime() *durationpb.Duration {
-	if x != nil {
-		return x.CycleTime
-	}
-	return nil
-}
-
-func (x *TeachToolRequest) GetSize() int32 {
-	if x != nil {
-		return x.Size
-	}
-	return 0
-}
-
-func (x *TeachToolRequest) GetDryRun() bool {
-	if x != nil {
-		return x.DryRun
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetJob() string {
-	if x != nil {
-		return x.Job
-	}
-	return ""
-}
-
-func (x *TeachToolRequest) GetAddToTestSet() bool {
-	if x != nil {
-		return x.AddToTestSet
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetFromCollection() bool {
-	if x != nil {
-		return x.FromCollection
-	}
-	return false
-}
-
-func (x *TeachToolRequest) GetClasses() []*ImageClasses {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-type TeachToolResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new model version, or absent after a dry run. The version is not active yet. To use it, list it in
-	// EditedRecipe.models and in the draft that you save.
-	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// The result of checking each cropped training image. Entries are named IMAGE/REGION, and have no heatmap.
-	Crops []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
-	// Absent after a dry run.
-	Report *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
-	// About images that were left out or could not be added to the test set.
-	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
-	// The thresholds that the recipe needs with the new version, because each version scores on its own scale.
-	Changes []*RuleChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
-	// What becomes of the verdict FAIL with those thresholds.
-	RejectNotes []*Problem `protobuf:"bytes,6,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
-	// The result of teaching a classifier. `crops` is then empty, and `report` has only the speed and `fallback`.
-	Classes       *ClassReport `protobuf:"bytes,40,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TeachToolResponse) Reset() {
-	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TeachToolResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TeachToolResponse) ProtoMessage() {}
-
-func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
-func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
-}
-
-func (x *TeachToolResponse) GetModel() *ModelRef {
-	if x != nil {
-		return x.Model
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetCrops() []*ScreenedImage {
-	if x != nil {
-		return x.Crops
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetReport() *TeachingReport {
-	if x != nil {
-		return x.Report
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetNotes() []string {
-	if x != nil {
-		return x.Notes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetChanges() []*RuleChange {
-	if x != nil {
-		return x.Changes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetRejectNotes() []*Problem {
-	if x != nil {
-		return x.RejectNotes
-	}
-	return nil
-}
-
-func (x *TeachToolResponse) GetClasses() *ClassReport {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-// The classes of one training image.
-type ImageClasses struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of each region's class, by the region's name. A region without an entry is not taught.
-	Regions       map[string]int32 `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ImageClasses) Reset() {
-	*x = ImageClasses{}
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ImageClasses) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ImageClasses) ProtoMessage() {}
-
-func (x *ImageClasses) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ImageClasses.ProtoReflect.Descriptor instead.
-func (*ImageClasses) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
-}
-
-func (x *ImageClasses) GetRegions() map[string]int32 {
-	if x != nil {
-		return x.Regions
-	}
-	return nil
-}
-
-// The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
-type ClassReport struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the classes.
-	Classes  []string        `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
-	Examples []*ClassExample `protobuf:"bytes,2,rep,name=examples,proto3" json:"examples,omitempty"`
-	// The pairs of classes that the model cannot tell apart reliably.
-	Confused      []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassReport) Reset() {
-	*x = ClassReport{}
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassReport) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassReport) ProtoMessage() {}
-
-func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
-func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *ClassReport) GetClasses() []string {
-	if x != nil {
-		return x.Classes
-	}
-	return nil
-}
-
-func (x *ClassReport) GetExamples() []*ClassExample {
-	if x != nil {
-		return x.Examples
-	}
-	return nil
-}
-
-func (x *ClassReport) GetConfused() []*ClassPair {
-	if x != nil {
-		return x.Confused
-	}
-	return nil
-}
-
-// One region of an image from which a classifier was taught.
-type ClassExample struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the image in the collection. It is empty for an image that came with the request.
-	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
-	// The index of an image that came with the request. Uploaded files are counted first, and then recorded frames.
-	Image  int32  `protobuf:"varint,2,opt,name=image,proto3" json:"image,omitempty"`
-	Region string `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
-	// The name of the class that an engineer gave.
-	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
-	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassExample) Reset() {
-	*x = ClassExample{}
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassExample) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassExample) ProtoMessage() {}
-
-func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
-func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *ClassExample) GetItem() string {
-	if x != nil {
-		return x.Item
-	}
-	return ""
-}
-
-func (x *ClassExample) GetImage() int32 {
-	if x != nil {
-		return x.Image
-	}
-	return 0
-}
-
-func (x *ClassExample) GetRegion() string {
-	if x != nil {
-		return x.Region
-	}
-	return ""
-}
-
-func (x *ClassExample) GetLabel() string {
-	if x != nil {
-		return x.Label
-	}
-	return ""
-}
-
-func (x *ClassExample) GetAnswer() string {
-	if x != nil {
-		return x.Answer
-	}
-	return ""
-}
-
-// The names of two classes.
-type ClassPair struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	First         string                 `protobuf:"bytes,1,opt,name=first,proto3" json:"first,omitempty"`
-	Second        string                 `protobuf:"bytes,2,opt,name=second,proto3" json:"second,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClassPair) Reset() {
-	*x = ClassPair{}
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClassPair) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClassPair) ProtoMessage() {}
-
-func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
-func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *ClassPair) GetFirst() string {
-	if x != nil {
-		return x.First
-	}
-	return ""
-}
-
-func (x *ClassPair) GetSecond() string {
-	if x != nil {
-		return x.Second
-	}
-	return ""
-}
-
 var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
+	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
@@ -1930,7 +1436,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x05\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1938,11 +1444,17 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
 	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\x122\n" +
 	"\breadings\x18\x1e \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12;\n" +
-	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x1aH\n" +
+	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12N\n" +
+	"\fimage_limits\x18Z \x03(\v2+.assay.v1.TryImageResponse.ImageLimitsEntryR\vimageLimits\x12:\n" +
+	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
+	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
-	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\"b\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a>\n" +
+	"\x10ImageLimitsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"b\n" +
 	"\fLimitReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -1998,55 +1510,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"SketchMark\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
 	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\xae\x04\n" +
-	"\x10TeachToolRequest\x12.\n" +
-	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
-	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
-	"\aresults\x18\x03 \x03(\tR\aresults\x12\x12\n" +
-	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
-	"\treference\x18\x05 \x01(\tR\treference\x12\x14\n" +
-	"\x05grade\x18\x06 \x01(\tR\x05grade\x12(\n" +
-	"\rignore_colour\x182 \x01(\bH\x00R\fignoreColour\x88\x01\x01\x12\x0e\n" +
-	"\x02by\x18\a \x01(\tR\x02by\x12-\n" +
-	"\x06labels\x18\b \x03(\v2\x15.assay.v1.SampleLabelR\x06labels\x128\n" +
-	"\n" +
-	"cycle_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12\x12\n" +
-	"\x04size\x18\n" +
-	" \x01(\x05R\x04size\x12\x17\n" +
-	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
-	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
-	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\x12'\n" +
-	"\x0ffrom_collection\x18\x0e \x01(\bR\x0efromCollection\x120\n" +
-	"\aclasses\x18( \x03(\v2\x16.assay.v1.ImageClassesR\aclassesB\x10\n" +
-	"\x0e_ignore_colour\"\xdc\x02\n" +
-	"\x11TeachToolResponse\x12(\n" +
-	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
-	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
-	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
-	"\x05notes\x18\x04 \x03(\tR\x05notes\x12.\n" +
-	"\achanges\x18\x05 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
-	"\freject_notes\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
-	"\aclasses\x18( \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01B\n" +
-	"\n" +
-	"\b_classes\"\x89\x01\n" +
-	"\fImageClasses\x12=\n" +
-	"\aregions\x18\x01 \x03(\v2#.assay.v1.ImageClasses.RegionsEntryR\aregions\x1a:\n" +
-	"\fRegionsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x8c\x01\n" +
-	"\vClassReport\x12\x18\n" +
-	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
-	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
-	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"~\n" +
-	"\fClassExample\x12\x12\n" +
-	"\x04item\x18\x01 \x01(\tR\x04item\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\x05R\x05image\x12\x16\n" +
-	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
-	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
-	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
-	"\tClassPair\x12\x14\n" +
-	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
-	"\x06second\x18\x02 \x01(\tR\x06secondB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x05label\x18\x03 \x01(\tR\x05labelB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once
@@ -2060,7 +1524,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -2080,77 +1544,57 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
 	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
 	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),      // 18: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),     // 19: assay.v1.TeachToolResponse
-	(*ImageClasses)(nil),          // 20: assay.v1.ImageClasses
-	(*ClassReport)(nil),           // 21: assay.v1.ClassReport
-	(*ClassExample)(nil),          // 22: assay.v1.ClassExample
-	(*ClassPair)(nil),             // 23: assay.v1.ClassPair
-	nil,                           // 24: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 25: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
-	nil,                           // 27: assay.v1.ImageClasses.RegionsEntry
-	(*TemplateFile)(nil),          // 28: assay.v1.TemplateFile
-	(*Optics)(nil),                // 29: assay.v1.Optics
-	(*Judgement)(nil),             // 30: assay.v1.Judgement
-	(*Region)(nil),                // 31: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*Box)(nil),                   // 33: assay.v1.Box
-	(*Point)(nil),                 // 34: assay.v1.Point
-	(*SampleLabel)(nil),           // 35: assay.v1.SampleLabel
-	(*ModelRef)(nil),              // 36: assay.v1.ModelRef
-	(*ScreenedImage)(nil),         // 37: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),        // 38: assay.v1.TeachingReport
-	(*RuleChange)(nil),            // 39: assay.v1.RuleChange
-	(*Problem)(nil),               // 40: assay.v1.Problem
-	(*Tool)(nil),                  // 41: assay.v1.Tool
+	nil,                           // 18: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 19: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 20: assay.v1.TryImageResponse.ImageLimitsEntry
+	nil,                           // 21: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 22: assay.v1.TemplateFile
+	(*Optics)(nil),                // 23: assay.v1.Optics
+	(*Judgement)(nil),             // 24: assay.v1.Judgement
+	(*Region)(nil),                // 25: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 26: google.protobuf.Duration
+	(Verdict)(0),                  // 27: assay.v1.Verdict
+	(Truth)(0),                    // 28: assay.v1.Truth
+	(*Box)(nil),                   // 29: assay.v1.Box
+	(*Point)(nil),                 // 30: assay.v1.Point
+	(*Tool)(nil),                  // 31: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	28, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	22, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	29, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	24, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	30, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	31, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	32, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	29, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	23, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	18, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	24, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	25, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	26, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	23, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
 	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	25, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	26, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	33, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	34, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 26: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	35, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	32, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	20, // 29: assay.v1.TeachToolRequest.classes:type_name -> assay.v1.ImageClasses
-	36, // 30: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	37, // 31: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	38, // 32: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	39, // 33: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	40, // 34: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
-	21, // 35: assay.v1.TeachToolResponse.classes:type_name -> assay.v1.ClassReport
-	27, // 36: assay.v1.ImageClasses.regions:type_name -> assay.v1.ImageClasses.RegionsEntry
-	22, // 37: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	23, // 38: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	41, // 39: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	19, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	20, // 13: assay.v1.TryImageResponse.image_limits:type_name -> assay.v1.TryImageResponse.ImageLimitsEntry
+	27, // 14: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	28, // 15: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	6,  // 16: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 17: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 18: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	10, // 19: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	11, // 20: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	21, // 21: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 22: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	29, // 23: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	17, // 24: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	15, // 25: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	16, // 26: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	17, // 27: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	30, // 28: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	31, // 29: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	30, // [30:30] is the sub-list for method output_type
+	30, // [30:30] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -2159,19 +1603,17 @@ func file_assay_v1_trials_proto_init() {
 		return
 	}
 	file_assay_v1_calibrations_proto_init()
-	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
+	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
-	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
-	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
