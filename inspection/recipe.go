@@ -94,6 +94,8 @@ type Recipe struct {
 	// Replaces optionally names an older recipe. This recipe inherits the older recipe's release rule and test images,
 	// and the bindings of unchanged constants.
 	Replaces string
+	// FittedTo contains the ShortID of each labelled image that has chosen settings or limits of the recipe.
+	FittedTo []string
 
 	// OnlyStated makes tools check a printed lot, serial or date only if the frame supplies the expected value. It is
 	// set for test images, which often lack these values.

@@ -114,6 +114,19 @@ func (it TestItem) Name() string {
 // they are hard. Correcting that bias takes data for a whole period of production; see stats.LineSample.
 func (it TestItem) Independent() bool { return it.Result == "" && it.Kind.Truth() == TruthDefective }
 
+// ShortID abbreviates the ID of a test item or a result for Recipe.FittedTo. It keeps both ends, because a result's ID
+// begins with its camera's session and ends with its sequence number.
+func ShortID(id string) string {
+	const kept = 6
+	return id[:min(kept, len(id))] + "-" + id[max(len(id)-kept, 0):]
+}
+
+// WasFittedTo reports whether the test item or result with the given ID has chosen settings or limits of the recipe.
+// The recipe then does better on that image than on new parts, so a bad image is no independent defect.
+func (r *Recipe) WasFittedTo(imageID string) bool {
+	return r != nil && slices.Contains(r.FittedTo, ShortID(imageID))
+}
+
 // FromProduction reports whether the image shows a production part, rather than a part that a person chose and then
 // uploaded or captured in setup mode.
 func (it TestItem) FromProduction() bool { return it.Result != "" && !it.Frame.Simulated }

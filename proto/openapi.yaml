@@ -6803,6 +6803,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Try image
+  /v1/recipes/fit:
+    post:
+      tags:
+        - Trials
+      description: Tries other settings for what an edited recipe marks as proposed, such as the edge that calipers take, and returns those that do better on the labelled images. Nothing is saved.
+      operationId: fitSettings
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/FitSettingsForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FitSettingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Fit settings
   /v1/recipes/limits:
     post:
       tags:
@@ -11768,6 +11806,9 @@ components:
           items:
             $ref: '#/components/schemas/Box'
           description: The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box.
+        fitted:
+          type: boolean
+          description: The image has chosen settings or limits of the tested recipe.
       required:
         - item
         - outcome
@@ -11779,6 +11820,7 @@ components:
         - reason
         - misclassified
         - marks
+        - fitted
     CollectionSummary:
       type: object
       properties:
@@ -11820,7 +11862,7 @@ components:
           format: int32
         independentBadParts:
           type: integer
-          description: The number of bad parts that a person chose without a model's help, whatever their use.
+          description: The number of bad parts that a person chose without a model's help, whatever their use. A part whose image has chosen the recipe's settings does not count.
           format: int32
         toCollect:
           type: integer
@@ -11855,6 +11897,10 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
+        fittedImages:
+          type: integer
+          description: The number of labelled images that have chosen settings or limits of the tested recipe. Their counts are better than those of new parts will be.
+          format: int32
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11875,6 +11921,7 @@ components:
         - relabelled
         - refusedGood
         - notes
+        - fittedImages
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -13110,6 +13157,112 @@ components:
       description: Says whether the first admin account still needs to be created.
       required:
         - needed
+    FitOutcome:
+      type: object
+      properties:
+        unmeasuredGood:
+          type: integer
+          description: The number of good images in which the tool finds nothing to measure.
+          format: int32
+        stoppedGood:
+          type: integer
+          description: The number of good images that the tool stops, including the unmeasured ones.
+          format: int32
+        stoppedBad:
+          type: integer
+          description: The number of bad images that the tool stops.
+          format: int32
+        escapes:
+          type: integer
+          description: The number of bad images that pass the whole product.
+          format: int32
+      description: How one tool's settings did on the images that chose them.
+      required:
+        - unmeasuredGood
+        - stoppedGood
+        - stoppedBad
+        - escapes
+    FitSettingsForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/FitSettingsRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+        image:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample.
+    FitSettingsRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/LabelledImage'
+          description: The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large.
+        testSet:
+          type: string
+          description: The test set that contains the images' items.
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: The camera and calibration to assume for files, as in TryImageRequest.
+    FitSettingsResponse:
+      type: object
+      properties:
+        tools:
+          type: array
+          items:
+            $ref: '#/components/schemas/FittedSettings'
+          description: One entry for each tool for which the images have shown better settings than the present ones.
+        images:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`.
+        shortIds:
+          type: array
+          items:
+            type: string
+          description: The short id of each image of the request. It is empty for a file that cannot be read.
+      required:
+        - tools
+        - images
+        - shortIds
+    FittedSettings:
+      type: object
+      properties:
+        tool:
+          type: string
+        patch:
+          type: string
+          description: The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send a ProposeLimitsRequest next.
+        before:
+          allOf:
+            - $ref: '#/components/schemas/FitOutcome'
+          description: How the present settings did, after they had got limits from the good images.
+          nullable: true
+        after:
+          allOf:
+            - $ref: '#/components/schemas/FitOutcome'
+          description: How the chosen settings did.
+          nullable: true
+      description: The settings that the labelled images have chosen for one tool.
+      required:
+        - tool
+        - patch
+        - before
+        - after
     ForgetCameraRequest:
       type: object
       properties:
@@ -14661,6 +14814,27 @@ components:
         - revoked
         - by
         - at
+    LabelledImage:
+      type: object
+      properties:
+        item:
+          type: string
+          description: The id of an image in the request's test set.
+        result:
+          type: string
+          description: The id of a recorded result.
+        bad:
+          type: boolean
+          description: The image shows a bad part. Otherwise, it shows a good part.
+        view:
+          type: string
+          description: The side of the part that the image shows, unless its frame has stated one.
+        reference:
+          type: string
+        cleared:
+          type: boolean
+          description: The image is good only because an operator cleared its calls, so it chooses nothing.
+      description: One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file.
     LastPart:
       type: object
       properties:
@@ -18158,6 +18332,10 @@ components:
           $ref: '#/components/schemas/ReplayLatency'
         baselineLatency:
           $ref: '#/components/schemas/ReplayLatency'
+        fittedImages:
+          type: integer
+          description: The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
+          format: int32
       description: The outcome of a replay. All counts are numbers of images.
       required:
         - images
@@ -18170,6 +18348,7 @@ components:
         - all
         - draftLatency
         - baselineLatency
+        - fittedImages
     ReplayScore:
       type: object
       properties:

@@ -1,6 +1,8 @@
 package autolimit
 
 import (
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -44,6 +46,77 @@ func (c Check) keysOf(l Limit) (marked []string, typed map[string]float64) {
 		}
 	}
 	return marked, typed
+}
+
+// mayChange implements Examples.MayChange.
+func (c Check) mayChange(key string) bool {
+	stated, _ := lookUp(c.Settings, key)
+	proposed, _ := lookUp(c.Proposed, key)
+	return c.Proposed != nil && fmt.Sprint(stated) == fmt.Sprint(proposed)
+}
+
+// patched returns a copy of the check with a candidate's settings, which are marked as proposed. It also returns the
+// part of the candidate that changes something. The result is false if that would change what a person has set.
+func (c Check) patched(candidate inspection.Proposal) (_ Check, changes map[string]any, allowed bool) {
+	// JSON gives the candidate the same types as decoded YAML, such as []any for []float64.
+	text, err := json.Marshal(candidate)
+	if err != nil || json.Unmarshal(text, &changes) != nil || !c.keepChanges(changes, "") {
+		return c, nil, false
+	}
+	c.Settings = merged(c.Settings, changes)
+	c.Proposed = merged(c.Proposed, changes)
+	return c, changes, true
+}
+
+// keepChanges removes the keys that change nothing from a merge patch, and reports whether the others may change.
+func (c Check) keepChanges(patch map[string]any, prefix string) bool {
+	for key, value := range patch {
+		stated, _ := lookUp(c.Settings, prefix+key)
+		nested, isMapping := value.(map[string]any)
+		switch {
+		case isMapping && !c.keepChanges(nested, prefix+key+"."):
+			return false
+		case isMapping && len(nested) == 0, !isMapping && fmt.Sprint(value) == fmt.Sprint(stated):
+			delete(patch, key)
+		case !isMapping && !c.mayChange(prefix+key):
+			return false
+		}
+	}
+	return true
+}
+
+// merged returns a deep copy of decoded settings with a merge patch applied.
+func merged(settings, patch map[string]any) map[string]any {
+	out := map[string]any{}
+	for key, value := range settings {
+		out[key] = cloned(value)
+	}
+	for key, value := range patch {
+		switch value := value.(type) {
+		case nil:
+			delete(out, key)
+		case map[string]any:
+			inner, _ := out[key].(map[string]any)
+			out[key] = merged(inner, value)
+		default:
+			out[key] = cloned(value)
+		}
+	}
+	return out
+}
+
+func cloned(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		return merged(value, nil)
+	case []any:
+		list := make([]any, len(value))
+		for i, element := range value {
+			list[i] = cloned(element)
+		}
+		return list
+	}
+	return value
 }
 
 // Apply writes the changes of the named tool into its decoded settings.

@@ -83,6 +83,21 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 	return t
 }
 
+// NewChecker returns the checker of a tool that has the given decoded YAML below the key of its kind. It is for trying
+// other settings without parsing the whole recipe again. Any error is of type Errors.
+func NewChecker(kind string, settings map[string]any) (inspection.Checker, error) {
+	d := &recipeParser{reader: &reader{source: "the settings"}}
+	var n yaml.Node
+	if err := n.Encode(map[string]any{kind: settings}); err != nil {
+		return nil, Errors{{Source: d.source, Problem: err.Error()}}
+	}
+	t := d.tool(&n, "")
+	if len(d.errs) > 0 {
+		return nil, d.errs
+	}
+	return t.Checker, nil
+}
+
 // Settings reads a tool's YAML mapping, or a mapping nested in it. If a value has the wrong type or is out of range,
 // the methods record an error with its line and return the zero value. They also return the zero value for a missing
 // key.

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// release parses the keys "replaces" and "release". The latter says how well a draft must do on the test images before
-// it is released. Its defaults allow no missed defects and any number of false calls.
+// release parses the keys "replaces", "fitted_to" and "release". The last says how well a draft must do on the test
+// images before it is released. Its defaults allow no missed defects and any number of false calls.
 func (d *recipeParser) release() {
 	if d.root.has("replaces") {
 		d.recipe.Replaces = d.root.text("replaces")
@@ -16,6 +16,7 @@ func (d *recipeParser) release() {
 			d.fail(d.root.at("replaces"), "replaces", "name the earlier recipe", "a recipe cannot replace itself")
 		}
 	}
+	d.recipe.FittedTo = Settings{d, d.root}.Texts("fitted_to", "write ids such as 3fa85f-00002a, or remove the key")
 	n := d.root.fields["release"]
 	if n == nil {
 		return

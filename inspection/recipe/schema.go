@@ -115,6 +115,10 @@ type Schema struct {
 	// The name of an earlier recipe whose release rule and test sets this recipe inherits. Constants that are
 	// unchanged also keep their [bindings](../how-to/known-part.md#where-a-constant-holds). Default: none.
 	Replaces string `yaml:"replaces"`
+	// The labelled images that have [chosen settings or limits](../how-to/limits.md#counts-from-the-same-images) of the
+	// recipe. The editor writes this key. It affects no verdict, but these images are no independent defects. Values: a
+	// list of image ids, each shortened to its first and last six characters. Default: none.
+	FittedTo []string `yaml:"fitted_to"`
 	// A recurring test of each station with known good and bad parts. This section lists the parts and says when the
 	// test is due.
 	Challenge challengeKeys `yaml:"challenge"`

@@ -254,6 +254,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay", "PreviewProductExport", "TryCollectionImage",
 		"POST /v1/models/{name}/import", "POST /v1/images/png",
 		"POST /v1/part-box",
+		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"ForwardWatch",
 		"FindUnrecorded", "FindTaughtImage", "SuggestAlarms",

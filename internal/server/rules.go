@@ -80,6 +80,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/try",
 		"POST /v1/images/png",
 		"POST /v1/part-box",
+		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"POST /v1/products",
 		"GET /v1/sample/{kind}/{number}",

@@ -2534,6 +2534,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/fit": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Fit settings
+         * @description Tries other settings for what an edited recipe marks as proposed, such as the edge that calipers take, and returns those that do better on the labelled images. Nothing is saved.
+         */
+        post: operations["fitSettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes/limits": {
         parameters: {
             query?: never;
@@ -4957,6 +4977,8 @@ export interface components {
             misclassified: string[];
             /** @description The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box. */
             marks: components["schemas"]["Box"][];
+            /** @description The image has chosen settings or limits of the tested recipe. */
+            fitted: boolean;
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -4994,7 +5016,7 @@ export interface components {
             goodTeachingParts: number;
             /**
              * Format: int32
-             * @description The number of bad parts that a person chose without a model's help, whatever their use.
+             * @description The number of bad parts that a person chose without a model's help, whatever their use. A part whose image has chosen the recipe's settings does not count.
              */
             independentBadParts: number;
             /**
@@ -5024,6 +5046,11 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
+            /**
+             * Format: int32
+             * @description The number of labelled images that have chosen settings or limits of the tested recipe. Their counts are better than those of new parts will be.
+             */
+            fittedImages: number;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -5685,6 +5712,63 @@ export interface components {
         FirstAdmin: {
             /** @description True if there has never been an account or an admin. The first account can then be created with the node's one-time link. */
             needed: boolean;
+        };
+        /** @description How one tool's settings did on the images that chose them. */
+        FitOutcome: {
+            /**
+             * Format: int32
+             * @description The number of good images in which the tool finds nothing to measure.
+             */
+            unmeasuredGood: number;
+            /**
+             * Format: int32
+             * @description The number of good images that the tool stops, including the unmeasured ones.
+             */
+            stoppedGood: number;
+            /**
+             * Format: int32
+             * @description The number of bad images that the tool stops.
+             */
+            stoppedBad: number;
+            /**
+             * Format: int32
+             * @description The number of bad images that pass the whole product.
+             */
+            escapes: number;
+        };
+        FitSettingsForm: {
+            request?: components["schemas"]["FitSettingsRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+            /** @description JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample. */
+            image?: string[];
+        };
+        FitSettingsRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large. */
+            images?: components["schemas"]["LabelledImage"][];
+            /** @description The test set that contains the images' items. */
+            testSet?: string;
+            /** @description The camera and calibration to assume for files, as in TryImageRequest. */
+            optics?: components["schemas"]["Optics"];
+        };
+        FitSettingsResponse: {
+            /** @description One entry for each tool for which the images have shown better settings than the present ones. */
+            tools: components["schemas"]["FittedSettings"][];
+            /** @description The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`. */
+            images: number[];
+            /** @description The short id of each image of the request. It is empty for a file that cannot be read. */
+            shortIds: string[];
+        };
+        /** @description The settings that the labelled images have chosen for one tool. */
+        FittedSettings: {
+            tool: string;
+            /** @description The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send a ProposeLimitsRequest next. */
+            patch: string;
+            /** @description How the present settings did, after they had got limits from the good images. */
+            before: components["schemas"]["FitOutcome"] | null;
+            /** @description How the chosen settings did. */
+            after: components["schemas"]["FitOutcome"] | null;
         };
         ForgetCameraRequest: {
             line?: string;
@@ -6508,6 +6592,20 @@ export interface components {
             by: string;
             /** Format: date-time */
             at: string | null;
+        };
+        /** @description One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file. */
+        LabelledImage: {
+            /** @description The id of an image in the request's test set. */
+            item?: string;
+            /** @description The id of a recorded result. */
+            result?: string;
+            /** @description The image shows a bad part. Otherwise, it shows a good part. */
+            bad?: boolean;
+            /** @description The side of the part that the image shows, unless its frame has stated one. */
+            view?: string;
+            reference?: string;
+            /** @description The image is good only because an operator cleared its calls, so it chooses nothing. */
+            cleared?: boolean;
         };
         LastPart: {
             /** @description True if the part may pass. The interlock must allow it, the PLC must not have received NG for it, and the station must be ready. */
@@ -8356,6 +8454,11 @@ export interface components {
             all: components["schemas"]["ReplayComparison"];
             draftLatency: components["schemas"]["ReplayLatency"];
             baselineLatency: components["schemas"]["ReplayLatency"];
+            /**
+             * Format: int32
+             * @description The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
+             */
+            fittedImages: number;
         };
         /** @description The errors that one recipe and model made on the tested images. Rates have exact 95 % confidence intervals (Clopper-Pearson). */
         ReplayScore: {
@@ -10556,6 +10659,11 @@ export type FindPartRequest = components['schemas']['FindPartRequest'];
 export type FindPartResponse = components['schemas']['FindPartResponse'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type FitOutcome = components['schemas']['FitOutcome'];
+export type FitSettingsForm = components['schemas']['FitSettingsForm'];
+export type FitSettingsRequest = components['schemas']['FitSettingsRequest'];
+export type FitSettingsResponse = components['schemas']['FitSettingsResponse'];
+export type FittedSettings = components['schemas']['FittedSettings'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
 export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse'];
 export type ForgetRequest = components['schemas']['ForgetRequest'];
@@ -10614,6 +10722,7 @@ export type IssueCertificateResponse = components['schemas']['IssueCertificateRe
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
+export type LabelledImage = components['schemas']['LabelledImage'];
 export type LastPart = components['schemas']['LastPart'];
 export type LearnRequest = components['schemas']['LearnRequest'];
 export type LearnResponse = components['schemas']['LearnResponse'];
@@ -16260,6 +16369,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    fitSettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["FitSettingsForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FitSettingsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -78,9 +78,12 @@ func (r Ruling) WantNear(t testing.TB, name string, want, within float64) {
 	}
 }
 
+// recipeText takes an image's width and height, the outline of its only region, and that region's tool.
+const recipeText = "{name: part, budget: 1s, image: {size: [%d, %d]}, " +
+	"regions: [{name: r, tool: t, %s}], tools: {t: {%s}}}"
+
 func parse(size inspection.Size, outline, tool string) (*inspection.Recipe, error) {
-	const text = "{name: part, budget: 1s, image: {size: [%d, %d]}, regions: [{name: r, tool: t, %s}], tools: {t: {%s}}}"
-	return recipe.Parse("part.yaml", fmt.Appendf(nil, text, size.Width, size.Height, outline, tool), nil)
+	return recipe.Parse("part.yaml", fmt.Appendf(nil, recipeText, size.Width, size.Height, outline, tool), nil)
 }
 
 // Recipe returns a recipe whose only tool is named "t", and has the given YAML.

@@ -104,8 +104,12 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if err != nil {
 		return err
 	}
+	if n := p.GetFittedImages(); n > 0 {
+		fmt.Fprintf(out, "\nImages that chose the recipe's settings: %d. Expect more mistakes on new parts.\n", n)
+	}
 	if p.GetAll().GetDraft().GetEscapes().GetOf() == 0 {
-		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned.\n"+
+		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned, "+
+			"and that chose no settings.\n"+
 			"Add a folder of bad samples with 'assay testsets add', and replay that set.")
 	}
 	if p.GetDraftLatency().GetImages() > 0 {

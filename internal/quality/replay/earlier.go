@@ -70,6 +70,7 @@ func (known outcomes) apply(im ReplayImage) ReplayImage {
 	im.Draft = was.Draft
 	im.Baseline = was.Baseline
 	im.Learned = was.Learned
+	im.Fitted = was.Fitted
 	im.Batched = was.Batched
 	im.Budget = was.Budget
 	im.Node = was.Node

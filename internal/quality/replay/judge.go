@@ -279,6 +279,8 @@ func (r *runner) compareImage(
 		im.State = ImageChanged
 	}
 	im.Learned = with.learned.has(im, image)
+	id := cmp.Or(im.Item, string(im.Result))
+	im.Fitted = with.draft.Recipe.WasFittedTo(id) || with.baseline.Recipe.WasFittedTo(id)
 	// Never allow more time than the recipe's budget. The frame's own budget can be as long as an hour if it was sent
 	// from a folder.
 	im.Budget = min(cmp.Or(im.Budget, with.draft.Recipe.Budget), with.draft.Recipe.Budget)

@@ -74,6 +74,9 @@ func (t *tally) add(im ReplayImage) {
 	if im.Truth == inspection.TruthGood {
 		t.good = append(t.good, newGoodImage(im))
 	}
+	if im.Fitted && im.Truth != inspection.TruthUndecided {
+		t.Fitted++
+	}
 	count(&t.All, im)
 	if im.Learned {
 		count(&t.Learned, im)
@@ -119,12 +122,16 @@ func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 		s.Missed++
 	default:
 		s.Missed += passed
-		if im.Independent && !im.Learned {
+		if im.isIndependentDefect() {
 			s.Escapes.Of++
 			s.Escapes.Count += passed
 		}
 	}
 }
+
+// isIndependentDefect reports whether the image can count for an escape rate. A person must have chosen it, and neither
+// a model nor the recipe's settings may have been fitted to it.
+func (im ReplayImage) isIndependentDefect() bool { return im.Independent && !im.Learned && !im.Fitted }
 
 func (t *tally) report() *Report {
 	r := t.Report

@@ -170,6 +170,8 @@ type Report struct {
 	Changed  int `json:"changed"`  // Changed counts the images on which the draft and the active revision disagree.
 	// Lost counts regressions: defective images that pass with the edited recipe, but not with the active recipe.
 	Lost int `json:"lost"`
+	// Fitted counts the labelled images for which ReplayImage.Fitted is true.
+	Fitted int `json:"fitted,omitempty"`
 
 	// Unseen scores the images that neither model was trained on, and is the only score that predicts performance in
 	// production. Learned scores the remaining images, and All scores both together.
@@ -286,6 +288,8 @@ type ReplayImage struct {
 	Recorded bool `json:"recorded,omitempty"`
 	// Learned is true if a model was trained on this image, or on another image of the same part.
 	Learned bool `json:"learned,omitempty"`
+	// Fitted is true if the image has chosen settings or limits of the draft or of the active revision.
+	Fitted bool `json:"fitted,omitempty"`
 	// Batched is true if the image was judged in a batch. Such images are left out of the latency figures.
 	Batched bool `json:"batched,omitempty"`
 	// Problem says why the draft or the active revision gave no judgement.

@@ -159,9 +159,9 @@ func (s *Service) provenByReplay(ctx context.Context, active inspection.RecipeSt
 }
 
 // proves reports whether, in judgement j, the named tool found the defect in im. This counts as proof that the tool
-// works only if im is an uploaded image that was not used for training. j may be nil.
+// works only if im is an independent defect. j may be nil.
 func (im ReplayImage) proves(j *inspection.Judgement, tool string) bool {
-	if j == nil || !im.Independent || im.Learned {
+	if j == nil || !im.isIndependentDefect() {
 		return false
 	}
 	if tool == "" {

@@ -61,6 +61,7 @@ func fromReplay(r Replay) *assayv1.Replay {
 			Unjudged:        proto.FromInt(p.Unjudged),
 			Changed:         proto.FromInt(p.Changed),
 			Lost:            proto.FromInt(p.Lost),
+			FittedImages:    proto.FromInt(p.Fitted),
 			Unseen:          fromReplayComparison(p.Unseen),
 			Learned:         fromReplayComparison(p.Learned),
 			All:             fromReplayComparison(p.All),

@@ -51,6 +51,7 @@ type image struct {
 	heldOut []inspection.Defect
 	// relabelled is true if a model has learned the image with another label than it has now.
 	relabelled bool
+	fitted     bool               // fitted is true if the image has chosen settings or limits of the version.
 	kept       replay.ReplayImage // kept is the outcome of the automatic test.
 	// classes contains the labelled class of each region that the version sorts.
 	classes map[string]inspection.SortClass
@@ -176,6 +177,7 @@ func (r *result) score(kept replay.Scores) {
 		im.kept = kept.Images[im.item.ID]
 		im.Image = thresholds.Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
 		im.classes = testset.ClassesOf(im.item, r.version.Recipe)
+		im.fitted = r.version.Recipe.WasFittedTo(im.item.ID)
 		im.setSource(learned)
 		if j := im.kept.Draft; j != nil {
 			// A held-out score knows no mask and no minimum size, so it must not hide that a station passes a bad image.

@@ -35,8 +35,13 @@ func (r result) summary() *assayv1.CollectionSummary {
 	outcomes := map[assayv1.TestOutcome]int32{}
 	good := map[string]bool{}
 	bad := map[string]bool{}
+	fitted := map[string]bool{}
 	for _, im := range r.images {
 		outcomes[im.outcome()]++
+		if im.fitted && im.item.Kind != inspection.TestUndecided {
+			s.FittedImages++
+			fitted[im.item.Part] = true
+		}
 		switch label := im.item.Kind.Truth(); {
 		case label == inspection.TruthUndecided:
 			s.Unlabelled++
@@ -46,6 +51,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 			bad[im.item.Part] = true
 		}
 	}
+	maps.DeleteFunc(bad, func(part string, _ bool) bool { return fitted[part] })
 	s.Pending = outcomes[assayv1.TestOutcome_TEST_OUTCOME_PENDING]
 	s.NotJudged = outcomes[assayv1.TestOutcome_TEST_OUTCOME_NOT_JUDGED]
 	s.GoodTeachingParts = proto.FromInt(len(good))
@@ -158,6 +164,7 @@ func fromImage(im image) *assayv1.CollectionImage {
 		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
 		Problem: im.kept.Problem,
 		Part:    im.item.Part,
+		Fitted:  im.fitted,
 		Marks:   proto.MapSlice(im.marks[:min(len(im.marks), maxMarks)], proto.FromBox),
 
 		Misclassified: im.misclassified(),

@@ -32,6 +32,7 @@ func (s *Service) mount(host *api.Host) {
 	slow := func(pattern string, next http.Handler) { h.HTTP.Handle(pattern, httpjson.LongRunning(h.Errors, next)) }
 	slow("POST /v1/recipes/check", api.WithForm(h.Errors, 0, h.check))
 	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
+	slow("POST /v1/recipes/fit", api.WithForm(h.Errors, h.MaxImageBytes, h.fitSettings))
 	slow("POST /v1/recipes/limits", api.WithForm(h.Errors, 0, h.proposeLimits))
 	slow("POST /v1/part-box", api.WithForm(h.Errors, h.MaxImageBytes, h.findPart))
 	slow("POST /v1/recipes/teach", api.WithForm(h.Errors, h.MaxImageBytes, h.teach))

@@ -54,6 +54,7 @@ type Deps struct {
 type Service struct {
 	deps    Deps
 	running chan struct{} // running is a semaphore that admits maxRunning requests at a time.
+	fitting chan struct{} // fitting admits one request to fit settings, because each keeps many decoded images.
 
 	mu     sync.Mutex
 	unload func() // unloads the last tried recipe; nil if none is loaded
@@ -62,7 +63,7 @@ type Service struct {
 
 // New returns a service. Close it before the engine.
 func New(deps Deps) *Service {
-	return &Service{deps: deps, running: make(chan struct{}, maxRunning)}
+	return &Service{deps: deps, running: make(chan struct{}, maxRunning), fitting: make(chan struct{}, 1)}
 }
 
 // Close unloads the last tried recipe. No other call may be in progress.

@@ -90,6 +90,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products", "/assay.v1.ProductService/CancelTeaching",
 	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
 	"POST /v1/part-box",
+	"POST /v1/recipes/fit",
 	"POST /v1/recipes/limits",
 	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",
 	"POST /v1/recipes/import", "/assay.v1.ProductArchiveService/PreviewProductExport",

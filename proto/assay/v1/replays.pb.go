@@ -1411,8 +1411,11 @@ type ReplayReport struct {
 	All             *ReplayComparison `protobuf:"bytes,8,opt,name=all,proto3" json:"all,omitempty"`
 	DraftLatency    *ReplayLatency    `protobuf:"bytes,9,opt,name=draft_latency,json=draftLatency,proto3" json:"draft_latency,omitempty"`
 	BaselineLatency *ReplayLatency    `protobuf:"bytes,10,opt,name=baseline_latency,json=baselineLatency,proto3" json:"baseline_latency,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their
+	// counts are better than those of new parts will be.
+	FittedImages  int32 `protobuf:"varint,80,opt,name=fitted_images,json=fittedImages,proto3" json:"fitted_images,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReplayReport) Reset() {
@@ -1513,6 +1516,13 @@ func (x *ReplayReport) GetBaselineLatency() *ReplayLatency {
 		return x.BaselineLatency
 	}
 	return nil
+}
+
+func (x *ReplayReport) GetFittedImages() int32 {
+	if x != nil {
+		return x.FittedImages
+	}
+	return 0
 }
 
 type ReplayComparison struct {
@@ -2016,7 +2026,7 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\bended_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12.\n" +
 	"\x06report\x18\x13 \x01(\v2\x16.assay.v1.ReplayReportR\x06report\x12(\n" +
 	"\x04live\x18\x14 \x01(\v2\x14.assay.v1.LiveReplayR\x04live\x12\x18\n" +
-	"\askipped\x18\x15 \x01(\x05R\askipped\"\xa4\x03\n" +
+	"\askipped\x18\x15 \x01(\x05R\askipped\"\xc9\x03\n" +
 	"\fReplayReport\x12\x16\n" +
 	"\x06images\x18\x01 \x01(\x05R\x06images\x12\x18\n" +
 	"\amissing\x18\x02 \x01(\x05R\amissing\x12\x1a\n" +
@@ -2028,7 +2038,8 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x03all\x18\b \x01(\v2\x1a.assay.v1.ReplayComparisonR\x03all\x12<\n" +
 	"\rdraft_latency\x18\t \x01(\v2\x17.assay.v1.ReplayLatencyR\fdraftLatency\x12B\n" +
 	"\x10baseline_latency\x18\n" +
-	" \x01(\v2\x17.assay.v1.ReplayLatencyR\x0fbaselineLatency\"\xc2\x01\n" +
+	" \x01(\v2\x17.assay.v1.ReplayLatencyR\x0fbaselineLatency\x12#\n" +
+	"\rfitted_images\x18P \x01(\x05R\ffittedImages\"\xc2\x01\n" +
 	"\x10ReplayComparison\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\x05R\tdefective\x12\x1c\n" +

@@ -636,6 +636,376 @@ func (x *LimitReading) GetRoom() float64 {
 	return 0
 }
 
+// One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file.
+type LabelledImage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of an image in the request's test set.
+	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	// The id of a recorded result.
+	Result string `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	// The image shows a bad part. Otherwise, it shows a good part.
+	Bad bool `protobuf:"varint,3,opt,name=bad,proto3" json:"bad,omitempty"`
+	// The side of the part that the image shows, unless its frame has stated one.
+	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
+	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The image is good only because an operator cleared its calls, so it chooses nothing.
+	Cleared       bool `protobuf:"varint,6,opt,name=cleared,proto3" json:"cleared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelledImage) Reset() {
+	*x = LabelledImage{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelledImage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelledImage) ProtoMessage() {}
+
+func (x *LabelledImage) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelledImage.ProtoReflect.Descriptor instead.
+func (*LabelledImage) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LabelledImage) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetBad() bool {
+	if x != nil {
+		return x.Bad
+	}
+	return false
+}
+
+func (x *LabelledImage) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetCleared() bool {
+	if x != nil {
+		return x.Cleared
+	}
+	return false
+}
+
+type FitSettingsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	// The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large.
+	Images []*LabelledImage `protobuf:"bytes,2,rep,name=images,proto3" json:"images,omitempty"`
+	// The test set that contains the images' items.
+	TestSet string `protobuf:"bytes,3,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	// The camera and calibration to assume for files, as in TryImageRequest.
+	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsRequest) Reset() {
+	*x = FitSettingsRequest{}
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsRequest) ProtoMessage() {}
+
+func (x *FitSettingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsRequest.ProtoReflect.Descriptor instead.
+func (*FitSettingsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FitSettingsRequest) GetEdited() *EditedRecipe {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetImages() []*LabelledImage {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
+}
+
+func (x *FitSettingsRequest) GetOptics() *Optics {
+	if x != nil {
+		return x.Optics
+	}
+	return nil
+}
+
+type FitSettingsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each tool for which the images have shown better settings than the present ones.
+	Tools []*FittedSettings `protobuf:"bytes,1,rep,name=tools,proto3" json:"tools,omitempty"`
+	// The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`.
+	Images []int32 `protobuf:"varint,2,rep,packed,name=images,proto3" json:"images,omitempty"`
+	// The short id of each image of the request. It is empty for a file that cannot be read.
+	ShortIds      []string `protobuf:"bytes,3,rep,name=short_ids,json=shortIds,proto3" json:"short_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsResponse) Reset() {
+	*x = FitSettingsResponse{}
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsResponse) ProtoMessage() {}
+
+func (x *FitSettingsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsResponse.ProtoReflect.Descriptor instead.
+func (*FitSettingsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *FitSettingsResponse) GetTools() []*FittedSettings {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetImages() []int32 {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetShortIds() []string {
+	if x != nil {
+		return x.ShortIds
+	}
+	return nil
+}
+
+// The settings that the labelled images have chosen for one tool.
+type FittedSettings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send
+	// a ProposeLimitsRequest next.
+	Patch string `protobuf:"bytes,2,opt,name=patch,proto3" json:"patch,omitempty"`
+	// How the present settings did, after they had got limits from the good images.
+	Before *FitOutcome `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	// How the chosen settings did.
+	After         *FitOutcome `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FittedSettings) Reset() {
+	*x = FittedSettings{}
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FittedSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FittedSettings) ProtoMessage() {}
+
+func (x *FittedSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FittedSettings.ProtoReflect.Descriptor instead.
+func (*FittedSettings) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FittedSettings) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetPatch() string {
+	if x != nil {
+		return x.Patch
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetBefore() *FitOutcome {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *FittedSettings) GetAfter() *FitOutcome {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+// How one tool's settings did on the images that chose them.
+type FitOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of good images in which the tool finds nothing to measure.
+	UnmeasuredGood int32 `protobuf:"varint,1,opt,name=unmeasured_good,json=unmeasuredGood,proto3" json:"unmeasured_good,omitempty"`
+	// The number of good images that the tool stops, including the unmeasured ones.
+	StoppedGood int32 `protobuf:"varint,2,opt,name=stopped_good,json=stoppedGood,proto3" json:"stopped_good,omitempty"`
+	// The number of bad images that the tool stops.
+	StoppedBad int32 `protobuf:"varint,3,opt,name=stopped_bad,json=stoppedBad,proto3" json:"stopped_bad,omitempty"`
+	// The number of bad images that pass the whole product.
+	Escapes       int32 `protobuf:"varint,4,opt,name=escapes,proto3" json:"escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitOutcome) Reset() {
+	*x = FitOutcome{}
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitOutcome) ProtoMessage() {}
+
+func (x *FitOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitOutcome.ProtoReflect.Descriptor instead.
+func (*FitOutcome) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FitOutcome) GetUnmeasuredGood() int32 {
+	if x != nil {
+		return x.UnmeasuredGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedGood() int32 {
+	if x != nil {
+		return x.StoppedGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedBad() int32 {
+	if x != nil {
+		return x.StoppedBad
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetEscapes() int32 {
+	if x != nil {
+		return x.Escapes
+	}
+	return 0
+}
+
 // The readings of one good image.
 type MeasuredImage struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -650,7 +1020,7 @@ type MeasuredImage struct {
 
 func (x *MeasuredImage) Reset() {
 	*x = MeasuredImage{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +1032,7 @@ func (x *MeasuredImage) String() string {
 func (*MeasuredImage) ProtoMessage() {}
 
 func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +1045,7 @@ func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredImage.ProtoReflect.Descriptor instead.
 func (*MeasuredImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MeasuredImage) GetReadings() []*LimitReading {
@@ -710,7 +1080,7 @@ type ProposeLimitsRequest struct {
 
 func (x *ProposeLimitsRequest) Reset() {
 	*x = ProposeLimitsRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -722,7 +1092,7 @@ func (x *ProposeLimitsRequest) String() string {
 func (*ProposeLimitsRequest) ProtoMessage() {}
 
 func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -735,7 +1105,7 @@ func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposeLimitsRequest) GetEdited() *EditedRecipe {
@@ -764,7 +1134,7 @@ type ProposeLimitsResponse struct {
 
 func (x *ProposeLimitsResponse) Reset() {
 	*x = ProposeLimitsResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -776,7 +1146,7 @@ func (x *ProposeLimitsResponse) String() string {
 func (*ProposeLimitsResponse) ProtoMessage() {}
 
 func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -789,7 +1159,7 @@ func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeLimitsResponse) GetTools() []*ProposedLimits {
@@ -828,7 +1198,7 @@ type ProposedLimits struct {
 
 func (x *ProposedLimits) Reset() {
 	*x = ProposedLimits{}
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +1210,7 @@ func (x *ProposedLimits) String() string {
 func (*ProposedLimits) ProtoMessage() {}
 
 func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +1223,7 @@ func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedLimits.ProtoReflect.Descriptor instead.
 func (*ProposedLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposedLimits) GetTool() string {
@@ -921,7 +1291,7 @@ type LimitOutlier struct {
 
 func (x *LimitOutlier) Reset() {
 	*x = LimitOutlier{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1303,7 @@ func (x *LimitOutlier) String() string {
 func (*LimitOutlier) ProtoMessage() {}
 
 func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1316,7 @@ func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOutlier.ProtoReflect.Descriptor instead.
 func (*LimitOutlier) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LimitOutlier) GetImage() int32 {
@@ -986,7 +1356,7 @@ type FindPartRequest struct {
 
 func (x *FindPartRequest) Reset() {
 	*x = FindPartRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1368,7 @@ func (x *FindPartRequest) String() string {
 func (*FindPartRequest) ProtoMessage() {}
 
 func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1381,7 @@ func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
 func (*FindPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
 }
 
 type FindPartResponse struct {
@@ -1024,7 +1394,7 @@ type FindPartResponse struct {
 
 func (x *FindPartResponse) Reset() {
 	*x = FindPartResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1406,7 @@ func (x *FindPartResponse) String() string {
 func (*FindPartResponse) ProtoMessage() {}
 
 func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1419,7 @@ func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
 func (*FindPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FindPartResponse) GetBox() *Box {
@@ -1079,7 +1449,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1461,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1474,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -1162,7 +1532,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1544,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1557,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -1242,7 +1612,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1624,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1637,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -1312,7 +1682,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1694,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1707,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -1405,7 +1775,7 @@ type TeachToolRequest struct {
 
 func (x *TeachToolRequest) Reset() {
 	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1787,7 @@ func (x *TeachToolRequest) String() string {
 func (*TeachToolRequest) ProtoMessage() {}
 
 func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1800,7 @@ func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
 func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TeachToolRequest) GetEdited() *EditedRecipe {
@@ -1568,7 +1938,7 @@ type TeachToolResponse struct {
 
 func (x *TeachToolResponse) Reset() {
 	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
+	mi := &file_assay_v1_trials_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1950,7 @@ func (x *TeachToolResponse) String() string {
 func (*TeachToolResponse) ProtoMessage() {}
 
 func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
+	mi := &file_assay_v1_trials_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1963,7 @@ func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
 func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TeachToolResponse) GetModel() *ModelRef {
@@ -1656,7 +2026,7 @@ type ImageClasses struct {
 
 func (x *ImageClasses) Reset() {
 	*x = ImageClasses{}
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	mi := &file_assay_v1_trials_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +2038,7 @@ func (x *ImageClasses) String() string {
 func (*ImageClasses) ProtoMessage() {}
 
 func (x *ImageClasses) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	mi := &file_assay_v1_trials_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +2051,7 @@ func (x *ImageClasses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageClasses.ProtoReflect.Descriptor instead.
 func (*ImageClasses) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImageClasses) GetRegions() map[string]int32 {
@@ -1705,7 +2075,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	mi := &file_assay_v1_trials_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +2087,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	mi := &file_assay_v1_trials_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +2100,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -1772,7 +2142,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	mi := &file_assay_v1_trials_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1784,7 +2154,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	mi := &file_assay_v1_trials_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1797,7 +2167,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1846,7 +2216,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
+	mi := &file_assay_v1_trials_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1858,7 +2228,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[23]
+	mi := &file_assay_v1_trials_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1871,7 +2241,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -1947,7 +2317,35 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x01R\x06number\x12\x12\n" +
-	"\x04room\x18\x04 \x01(\x01R\x04room\"y\n" +
+	"\x04room\x18\x04 \x01(\x01R\x04room\"\x99\x01\n" +
+	"\rLabelledImage\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\x12\x10\n" +
+	"\x03bad\x18\x03 \x01(\bR\x03bad\x12\x12\n" +
+	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\tR\treference\x12\x18\n" +
+	"\acleared\x18\x06 \x01(\bR\acleared\"\xba\x01\n" +
+	"\x12FitSettingsRequest\x12.\n" +
+	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12/\n" +
+	"\x06images\x18\x02 \x03(\v2\x17.assay.v1.LabelledImageR\x06images\x12\x19\n" +
+	"\btest_set\x18\x03 \x01(\tR\atestSet\x12(\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"z\n" +
+	"\x13FitSettingsResponse\x12.\n" +
+	"\x05tools\x18\x01 \x03(\v2\x18.assay.v1.FittedSettingsR\x05tools\x12\x16\n" +
+	"\x06images\x18\x02 \x03(\x05R\x06images\x12\x1b\n" +
+	"\tshort_ids\x18\x03 \x03(\tR\bshortIds\"\x94\x01\n" +
+	"\x0eFittedSettings\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x14\n" +
+	"\x05patch\x18\x02 \x01(\tR\x05patch\x12,\n" +
+	"\x06before\x18\x03 \x01(\v2\x14.assay.v1.FitOutcomeR\x06before\x12*\n" +
+	"\x05after\x18\x04 \x01(\v2\x14.assay.v1.FitOutcomeR\x05after\"\x93\x01\n" +
+	"\n" +
+	"FitOutcome\x12'\n" +
+	"\x0funmeasured_good\x18\x01 \x01(\x05R\x0eunmeasuredGood\x12!\n" +
+	"\fstopped_good\x18\x02 \x01(\x05R\vstoppedGood\x12\x1f\n" +
+	"\vstopped_bad\x18\x03 \x01(\x05R\n" +
+	"stoppedBad\x12\x18\n" +
+	"\aescapes\x18\x04 \x01(\x05R\aescapes\"y\n" +
 	"\rMeasuredImage\x122\n" +
 	"\breadings\x18\x01 \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12\x18\n" +
 	"\acleared\x18\x02 \x01(\bR\acleared\x12\x1a\n" +
@@ -2060,7 +2458,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -2069,88 +2467,99 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*TryImageRequest)(nil),       // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),      // 5: assay.v1.TryImageResponse
 	(*LimitReading)(nil),          // 6: assay.v1.LimitReading
-	(*MeasuredImage)(nil),         // 7: assay.v1.MeasuredImage
-	(*ProposeLimitsRequest)(nil),  // 8: assay.v1.ProposeLimitsRequest
-	(*ProposeLimitsResponse)(nil), // 9: assay.v1.ProposeLimitsResponse
-	(*ProposedLimits)(nil),        // 10: assay.v1.ProposedLimits
-	(*LimitOutlier)(nil),          // 11: assay.v1.LimitOutlier
-	(*FindPartRequest)(nil),       // 12: assay.v1.FindPartRequest
-	(*FindPartResponse)(nil),      // 13: assay.v1.FindPartResponse
-	(*RegionSketch)(nil),          // 14: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
-	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
-	(*TeachToolRequest)(nil),      // 18: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),     // 19: assay.v1.TeachToolResponse
-	(*ImageClasses)(nil),          // 20: assay.v1.ImageClasses
-	(*ClassReport)(nil),           // 21: assay.v1.ClassReport
-	(*ClassExample)(nil),          // 22: assay.v1.ClassExample
-	(*ClassPair)(nil),             // 23: assay.v1.ClassPair
-	nil,                           // 24: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 25: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
-	nil,                           // 27: assay.v1.ImageClasses.RegionsEntry
-	(*TemplateFile)(nil),          // 28: assay.v1.TemplateFile
-	(*Optics)(nil),                // 29: assay.v1.Optics
-	(*Judgement)(nil),             // 30: assay.v1.Judgement
-	(*Region)(nil),                // 31: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*Box)(nil),                   // 33: assay.v1.Box
-	(*Point)(nil),                 // 34: assay.v1.Point
-	(*SampleLabel)(nil),           // 35: assay.v1.SampleLabel
-	(*ModelRef)(nil),              // 36: assay.v1.ModelRef
-	(*ScreenedImage)(nil),         // 37: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),        // 38: assay.v1.TeachingReport
-	(*RuleChange)(nil),            // 39: assay.v1.RuleChange
-	(*Problem)(nil),               // 40: assay.v1.Problem
-	(*Tool)(nil),                  // 41: assay.v1.Tool
+	(*LabelledImage)(nil),         // 7: assay.v1.LabelledImage
+	(*FitSettingsRequest)(nil),    // 8: assay.v1.FitSettingsRequest
+	(*FitSettingsResponse)(nil),   // 9: assay.v1.FitSettingsResponse
+	(*FittedSettings)(nil),        // 10: assay.v1.FittedSettings
+	(*FitOutcome)(nil),            // 11: assay.v1.FitOutcome
+	(*MeasuredImage)(nil),         // 12: assay.v1.MeasuredImage
+	(*ProposeLimitsRequest)(nil),  // 13: assay.v1.ProposeLimitsRequest
+	(*ProposeLimitsResponse)(nil), // 14: assay.v1.ProposeLimitsResponse
+	(*ProposedLimits)(nil),        // 15: assay.v1.ProposedLimits
+	(*LimitOutlier)(nil),          // 16: assay.v1.LimitOutlier
+	(*FindPartRequest)(nil),       // 17: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),      // 18: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),          // 19: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),      // 20: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),        // 21: assay.v1.ProposalOption
+	(*SketchMark)(nil),            // 22: assay.v1.SketchMark
+	(*TeachToolRequest)(nil),      // 23: assay.v1.TeachToolRequest
+	(*TeachToolResponse)(nil),     // 24: assay.v1.TeachToolResponse
+	(*ImageClasses)(nil),          // 25: assay.v1.ImageClasses
+	(*ClassReport)(nil),           // 26: assay.v1.ClassReport
+	(*ClassExample)(nil),          // 27: assay.v1.ClassExample
+	(*ClassPair)(nil),             // 28: assay.v1.ClassPair
+	nil,                           // 29: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 30: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 31: assay.v1.ProposedLimits.SettingsEntry
+	nil,                           // 32: assay.v1.ImageClasses.RegionsEntry
+	(*TemplateFile)(nil),          // 33: assay.v1.TemplateFile
+	(*Optics)(nil),                // 34: assay.v1.Optics
+	(*Judgement)(nil),             // 35: assay.v1.Judgement
+	(*Region)(nil),                // 36: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 37: google.protobuf.Duration
+	(*Box)(nil),                   // 38: assay.v1.Box
+	(*Point)(nil),                 // 39: assay.v1.Point
+	(*SampleLabel)(nil),           // 40: assay.v1.SampleLabel
+	(*ModelRef)(nil),              // 41: assay.v1.ModelRef
+	(*ScreenedImage)(nil),         // 42: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),        // 43: assay.v1.TeachingReport
+	(*RuleChange)(nil),            // 44: assay.v1.RuleChange
+	(*Problem)(nil),               // 45: assay.v1.Problem
+	(*Tool)(nil),                  // 46: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	28, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	33, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	29, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	24, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	30, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	31, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	32, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	29, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	34, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	29, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	35, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	36, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	37, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	34, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	19, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	25, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	26, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	33, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	34, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	0,  // 26: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	35, // 27: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	32, // 28: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	20, // 29: assay.v1.TeachToolRequest.classes:type_name -> assay.v1.ImageClasses
-	36, // 30: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	37, // 31: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	38, // 32: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	39, // 33: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
-	40, // 34: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
-	21, // 35: assay.v1.TeachToolResponse.classes:type_name -> assay.v1.ClassReport
-	27, // 36: assay.v1.ImageClasses.regions:type_name -> assay.v1.ImageClasses.RegionsEntry
-	22, // 37: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	23, // 38: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	41, // 39: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	30, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	0,  // 13: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 14: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
+	34, // 15: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
+	10, // 16: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
+	11, // 17: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
+	11, // 18: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
+	6,  // 19: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 20: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	12, // 21: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	15, // 22: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	16, // 23: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	31, // 24: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 25: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	38, // 26: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	22, // 27: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	20, // 28: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	21, // 29: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	22, // 30: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	39, // 31: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	0,  // 32: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	40, // 33: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	37, // 34: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	25, // 35: assay.v1.TeachToolRequest.classes:type_name -> assay.v1.ImageClasses
+	41, // 36: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	42, // 37: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	43, // 38: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	44, // 39: assay.v1.TeachToolResponse.changes:type_name -> assay.v1.RuleChange
+	45, // 40: assay.v1.TeachToolResponse.reject_notes:type_name -> assay.v1.Problem
+	26, // 41: assay.v1.TeachToolResponse.classes:type_name -> assay.v1.ClassReport
+	32, // 42: assay.v1.ImageClasses.regions:type_name -> assay.v1.ImageClasses.RegionsEntry
+	27, // 43: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	28, // 44: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	46, // 45: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -2162,16 +2571,16 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
 	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
-	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[23].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -473,6 +473,11 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/CheckRecipeForm" } }
+  fitSettings:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/FitSettingsForm" } }
   proposeLimits:
     requestBody:
       content:

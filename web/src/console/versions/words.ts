@@ -45,6 +45,7 @@ function normalise(yaml: string): Recipe {
       classes.map(({ number, name, pass }) => [`#${number}`, [name, { passes: pass === true }]]),
     )
   }
+  delete recipe.fitted_to // the counts say which images chose the settings
   delete mappingOf(recipe.reference).origins // a new template is reported anyway
   // The PLC reads its values by position, so each position is compared on its own.
   const sent = listAt(recipe, ['plc_values'])

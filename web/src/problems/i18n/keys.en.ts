@@ -31,6 +31,7 @@ export const keys = byValue({
   review_share: 'good parts to review',
   noun: 'word for a part',
   replaces: 'successor of',
+  fitted_to: 'images that chose the settings',
   reference: 'locating',
   folder: 'folder',
   align: 'how the part is found',

@@ -33,6 +33,7 @@ export const keys: typeof en = {
   review_share: '良品复判比例',
   noun: '工件名称',
   replaces: '替代的产品',
+  fitted_to: '参与选择设置的图像',
   reference: '定位',
   folder: '文件夹',
   align: '定位方式',

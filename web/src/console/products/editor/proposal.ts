@@ -86,12 +86,14 @@ export function applyProposal(yaml: string, path: Path, patch: Recipe, marked: s
   const text = patched(yaml, path, patch)
   const settings = valueAt(parseRecipe(text), path)
   // After the first proposal, a setting that the patch leaves alone may be a person's choice.
-  const isFirst = !valueAt(parseRecipe(yaml), noteOf(path))
+  const before = parseRecipe(yaml)!
+  const isFirst = !valueAt(before, noteOf(path))
   return marked.map(pathOfKey).reduce(
     (noted, key) => {
       const value = valueAt(settings, key)
-      const isNew = value !== undefined && (isFirst || valueAt(patch, key) !== undefined)
-      return isNew ? setValue(noted, [...noteOf(path), ...key], value) : noted
+      const isNew = isFirst || valueAt(patch, key) !== undefined
+      const isMarked = value !== undefined && (isNew || isProposed(before, [...path, ...key]))
+      return isMarked ? setValue(noted, [...noteOf(path), ...key], value) : noted
     },
     setValue(text, noteOf(path), {}),
   )
@@ -104,6 +106,10 @@ export const pathOfKey = (key: string): Path =>
 /** Writes a setting, and marks it as proposed. */
 export const setProposed = (yaml: string, setting: Path, value: unknown) =>
   setValue(setValue(yaml, setting, value), noteOf(setting), value)
+
+/** Applies a merge patch to the settings at tools.NAME.KIND, and marks all that it writes as proposed. */
+export const patchProposed = (yaml: string, path: Path, patch: Recipe) =>
+  patched(patched(yaml, path, patch), noteOf(path), patch)
 
 /** Removes a setting's mark, so that a typed value stays a person's choice even if it equals the proposed one. */
 export function unmark(yaml: string, setting: Path): string {

@@ -1,11 +1,11 @@
-// The button that takes all proposed limits from the collection's good images. See ADR 0151.
+// The button that fits all proposed settings and limits to the labelled images. See ADRs 0151 and 0175.
 import { useState } from 'react'
 import { useApp } from '../../../../app/context.ts'
 import { valueName } from '../../../../i18n/index.ts'
 import { ProblemText } from '../../../../problems/ProblemText.tsx'
 import type { Verdict } from '../../../../state/item.ts'
 import { Dialog } from '../../../../ui/Dialog.tsx'
-import type { LimitOutlier, ProposedLimits } from '../../../../wire.gen.ts'
+import type { FittedSettings, LimitOutlier, ProposedLimits } from '../../../../wire.gen.ts'
 import { filters } from '../../../collection/images.ts'
 import { ErrorText, Note } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
@@ -44,7 +44,7 @@ export function LimitsButton({ disabled }: { disabled: boolean }) {
 function LimitsDialog({ onClose }: { onClose(): void }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { edit, changeText, showImage } = useEditing()
+  const { edit, recipe, changeText, showImage } = useEditing()
   const limits = useLimits()
   const { good, bad, proposal, outcome, failed } = limits
   const show = (image: StripImage) => {
@@ -71,15 +71,26 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
       </div>
     </div>
   )
-  const step = proposal ? text.trying : text.measuring
+  const step = limits.isChoosing ? text.choosing : proposal ? text.trying : text.measuring
+  const emptyChecks = [...new Set(outcome?.stopped.flatMap((it) => it.emptyChecks))]
+  const stoppedBy = (check: string) =>
+    outcome!.stopped.filter((it) => it.emptyChecks.includes(check))
+  const remedyFor = (check: string) =>
+    text.remedies[kindOf(valueAt(recipe, ['tools', check]) as Recipe)?.name ?? ''] ?? text.remedy
   return (
     <Dialog title={text.title} className="limits-dialog" persistent onClose={onClose}>
       {good.length < minImages && <p>{text.needsImages(minImages, good.length)}</p>}
+      {emptyChecks.map((check) => (
+        <Note key={check} tone="warning">
+          <b>{text.findsNothing(check, stoppedBy(check).length, good.length)}</b> {remedyFor(check)}
+        </Note>
+      ))}
       {proposal && <Changes limits={limits} />}
       {proposal && <LeftOut limits={limits} onShow={show} />}
       {limits.pending && (
         <p role="status">
-          {step} <progress aria-label={step} value={limits.progress} />
+          {step}{' '}
+          <progress aria-label={step} value={limits.isChoosing ? undefined : limits.progress} />
         </p>
       )}
       {outcome && (
@@ -90,6 +101,9 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
           {list(text.stopped(outcome.stopped.length, good.length), outcome.stopped)}
           {outcome.notTried.length > 0 &&
             list(text.notTried(outcome.notTried.length), outcome.notTried)}
+          {proposal!.usedImages > 0 && (
+            <p className="muted">{text.sameImages(proposal!.usedImages)}</p>
+          )}
         </>
       )}
       <ErrorText error={failed?.error} />
@@ -114,11 +128,20 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
   )
 }
 
+/** Names the count that has decided for other settings. */
+function gainOf({ before, after }: FittedSettings, { gains }: typeof texts.en): string {
+  const decisive = (['escapes', 'unmeasuredGood', 'stoppedGood'] as const).find(
+    (count) => after![count] < before![count],
+  )
+  const count = decisive ?? 'stoppedBad'
+  return gains[count](before![count], after![count])
+}
+
 /** Says what changes, what cannot change, and which cameras will need a known part. */
 function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
   const text = useTexts(texts)
   const { edit } = useEditing()
-  const { tools, yaml } = proposal!
+  const { tools, choices, yaml } = proposal!
   const namesOf = (has: (it: ProposedLimits) => boolean) =>
     tools.flatMap((it) => (has(it) ? it.tool : [])).join(', ')
   const used = new Set(tools.flatMap(({ images }) => images)).size
@@ -135,6 +158,11 @@ function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
       <p>
         {used > 0 && <b>{text.basis(used)}</b>} {text.kept}
       </p>
+      {choices.map((it) => (
+        <p key={it.tool}>
+          <b>{text.otherSettings(it.tool)}</b> {gainOf(it, text)}
+        </p>
+      ))}
       <ChangeList before={{ yaml: edit.yaml, templates: [] }} after={{ yaml, templates: [] }} />
       {tooFew && <Note tone="warning">{text.tooFew(tooFew, minImages)}</Note>}
       {conflicts && <Note tone="warning">{text.conflicts(conflicts)}</Note>}

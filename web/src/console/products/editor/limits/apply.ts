@@ -1,9 +1,15 @@
-import type { ProposedLimits } from '../../../../wire.gen.ts'
+import type { FittedSettings, ProposedLimits } from '../../../../wire.gen.ts'
 import { addToolOrigin, setToolOrigin } from '../origin.ts'
-import { pathOfKey, setProposed } from '../proposal.ts'
+import { patchProposed, pathOfKey, setProposed } from '../proposal.ts'
 import { parseRecipe, type Recipe } from '../recipe.ts'
 import { kindOf } from '../toolKinds.ts'
 import { valueAt } from '../yamlEdit.ts'
+
+/** Writes the settings that the images have chosen for one tool. They stay marked as proposed. */
+export function applySettings(yaml: string, { tool, patch }: FittedSettings): string {
+  const kind = kindOf(valueAt(parseRecipe(yaml), ['tools', tool]) as Recipe)!
+  return patchProposed(yaml, ['tools', tool, kind.name], JSON.parse(patch))
+}
 
 /** Writes one tool's new limits, which stay marked as proposed. `origins` has the origin of each measured image. */
 export function applyLimits(yaml: string, limits: ProposedLimits, origins: string[]): string {

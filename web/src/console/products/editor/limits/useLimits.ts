@@ -1,4 +1,5 @@
-// Takes limits from the good images in three steps: measure them, ask the node's rule, and try the result.
+// Fits the checks to the labelled images in four steps: let the images choose the settings, measure the good images,
+// ask the node's rule for limits, and try the result.
 import { useMemo, useState } from 'react'
 import { RefusedError } from '../../../../api/http.ts'
 import { longCall } from '../../../../api/routes.ts'
@@ -8,9 +9,11 @@ import { filters } from '../../../collection/images.ts'
 import { isRecorded, toEdited, toForm, tryImage, type StripImage } from '../../try/api.ts'
 import { useAnswer } from '../../try/useAnswer.ts'
 import { useEditing } from '../context.ts'
-import { originOf } from '../origin.ts'
+import { addToolOrigin, originOf } from '../origin.ts'
 import { factsOf } from '../recipe.ts'
-import { applyLimits } from './apply.ts'
+import { applyLimits, applySettings } from './apply.ts'
+import { checksThatFindNothing } from './findsNothing.ts'
+import { noteFitted } from './fitted.ts'
 
 /** Mirrors autolimit.MinParts. */
 export const minImages = 5
@@ -31,6 +34,34 @@ export function useLimits() {
   const [included, setIncluded] = useState<StripImage[]>([])
   const [progress, setProgress] = useState(0)
 
+  const factsOfItem = ({ reference, view }: TestItem) =>
+    factsOf(recipe, reference || view || (template.keys.length > 0 ? template.key : ''))
+
+  const choose = async (signal: AbortSignal) => {
+    const labelled = [...good, ...bad]
+    const images = labelled.map(({ image, item }) => ({
+      ...('result' in image ? { result: image.result } : { item: image.stored?.item }),
+      ...factsOfItem(item),
+      bad: filters.bad(item),
+      cleared: filters.falseCall(item),
+    }))
+    const files = labelled.flatMap(({ image }) => ('file' in image && !image.stored ? image : []))
+    const testSet = labelled.find(({ image }) => image.stored)?.image.stored?.testSet
+    const request = { edited: toEdited(edit), images, testSet, optics: template.optics }
+    const response = await longCall('POST /v1/recipes/fit', {
+      body: toForm(request, edit.templates, files),
+      signal,
+    })
+    return {
+      ...response,
+      yaml: response.tools.reduce(applySettings, edit.yaml),
+      labelled: labelled.map(({ item }, i) => ({ item, shortId: response.shortIds[i] })),
+    }
+  }
+  const chosen = useAnswer(
+    useMemo(() => (good.length < minImages ? undefined : choose), [edit.yaml]),
+  )
+
   /** An image that the node refuses, for example because it was just removed, gets no response. */
   const tryAll = async (
     yaml: string,
@@ -41,8 +72,7 @@ export function useLimits() {
     const responses: Responses = []
     for (const { image, item } of images) {
       setProgress(responses.length / images.length)
-      const key = item.reference || item.view || (template.keys.length > 0 ? template.key : '')
-      const wanted = { ...factsOf(recipe, key), optics: template.optics, readings }
+      const wanted = { ...factsOfItem(item), optics: template.optics, readings }
       const response = await tryImage({ ...edit, yaml }, image, signal, wanted).catch((error) => {
         if (!(error instanceof RefusedError)) throw error
         return undefined
@@ -59,29 +89,39 @@ export function useLimits() {
       cleared: filters.falseCall(item),
       included: included.includes(image),
     }))
+    const fit = chosen.value!
     const response = await longCall('POST /v1/recipes/limits', {
-      body: toForm({ edited: toEdited(edit), images }, edit.templates),
+      body: toForm({ edited: toEdited({ ...edit, yaml: fit.yaml }), images }, edit.templates),
       signal,
     })
     // A file is measured as if the template's camera had taken it, but its origin stays a file.
     const origins = good.map(({ image }, i) =>
       originOf((isRecorded(image) && responses[i]?.optics) || undefined),
     )
-    const yaml = response.tools.reduce((text, it) => applyLimits(text, it, origins), edit.yaml)
-    return { ...response, yaml }
+    const ofChoosing = fit.images.flatMap((i) => origins[i] ?? [])
+    const withOrigins = fit.tools.reduce(
+      (text, { tool }) =>
+        ofChoosing.reduce((noted, origin) => addToolOrigin(noted, ['tools', tool], origin), text),
+      fit.yaml,
+    )
+    const limited = response.tools.reduce((text, it) => applyLimits(text, it, origins), withOrigins)
+    const used = [...fit.images, ...response.tools.flatMap((it) => it.images)]
+    const yaml = noteFitted(
+      limited,
+      used.map((i) => fit.labelled[i]),
+    )
+    return { ...response, yaml, choices: fit.tools, usedImages: new Set(used).size }
   }
   /** The template's grey levels may keep a check from measuring a good image, so that image gets a second try. */
   const measure = async (signal: AbortSignal) => {
-    const first = await tryAll(edit.yaml, good, signal, true)
+    const first = await tryAll(chosen.value!.yaml, good, signal, true)
     const counts = first.map((it) => it?.readings.length ?? 0)
     const incomplete = good.filter((_, i) => counts[i] < Math.max(...counts))
     if (incomplete.length === 0) return first
     const second = await tryAll((await ask(first, signal)).yaml, incomplete, signal, true)
     return good.map((it, i) => second[incomplete.indexOf(it)] ?? first[i])
   }
-  const measured = useAnswer(
-    useMemo(() => (good.length < minImages ? undefined : measure), [edit.yaml]),
-  )
+  const measured = useAnswer(useMemo(() => chosen.value && measure, [chosen.value]))
   const propose = (signal: AbortSignal) => ask(measured.value!, signal)
   const proposed = useAnswer(useMemo(() => measured.value && propose, [measured.value, included]))
 
@@ -97,6 +137,7 @@ export function useLimits() {
     const judged = labelled.map((it, i) => ({
       ...it,
       verdict: responses[i] && parseVerdict(responses[i].judgement.verdict),
+      emptyChecks: responses[i] ? checksThatFindNothing(responses[i].judgement) : [],
     }))
     return {
       stoppedCameras,
@@ -107,10 +148,11 @@ export function useLimits() {
   }
   const tested = useAnswer(useMemo(() => proposed.value && test, [proposed.value?.yaml]))
 
-  const steps = [measured, proposed, tested]
+  const steps = [chosen, measured, proposed, tested]
   const pending = steps.some((it) => it.pending)
   return {
     ...{ good, bad, included, setIncluded, progress, pending },
+    isChoosing: chosen.pending,
     failed: steps.find(({ error }) => error),
     proposal: proposed.value,
     outcome: pending ? undefined : tested.value,

@@ -5,10 +5,31 @@ export const en = {
   title: 'Limits from good images',
   needsImages: (least: number, n: number) =>
     `This needs at least ${least} good images, and the product has ${n}. Drop images on the filmstrip, and label them as good.`,
+  choosing: 'Trying other settings on the labelled images…',
   measuring: 'Measuring the good images…',
   trying: 'Trying the new limits on all labelled images…',
   basis: (n: number) => `These limits come from ${count(n, 'good image')}.`,
-  kept: 'Limits that you typed, expected counts, texts and sizes in millimetres stay as they are.',
+  kept: 'Settings and limits that you chose, expected counts, texts and sizes in millimetres stay as they are.',
+  otherSettings: (check: string) => `The images chose other settings for ${check}.`,
+  gains: {
+    escapes: (from: number, to: number) => `Bad images that pass: ${from} → ${to}.`,
+    unmeasuredGood: (from: number, to: number) =>
+      `Good images in which it finds nothing: ${from} → ${to}.`,
+    stoppedGood: (from: number, to: number) => `Good images that it stops: ${from} → ${to}.`,
+    stoppedBad: (from: number, to: number) => `Bad images that it stops: ${from} → ${to}.`,
+  },
+  findsNothing: (check: string, n: number, all: number) =>
+    `The check ${check} finds nothing in ${n} of ${all} good images.`,
+  remedies: byValue({
+    gauge:
+      'Open a stopped image below. Move or enlarge the box until the edge lies inside it in every image, or choose another edge. Then set the limits again.',
+    colour_area:
+      'Open a stopped image below. Move the box onto the colour, or click the colour again. Then set the limits again.',
+  }),
+  remedy:
+    'Open a stopped image below. Move or enlarge the box until it contains what the check looks for in every image. Then set the limits again.',
+  sameImages: (n: number) =>
+    `${n} of these images chose the settings and limits, so expect more mistakes on new parts.`,
   tooFew: (checks: string, least: number) =>
     `Some limits of ${checks} stay as they are, because fewer than ${least} good images were measured and included. Add or include more images.`,
   conflicts: (checks: string) =>

@@ -5,10 +5,28 @@ export const zh: typeof en = {
   title: '由良品图像得出限值',
   needsImages: (least, n) =>
     `至少需要 ${least} 张良品图像，而此产品只有 ${n} 张。请将图像拖到图像列表上，并标为良品。`,
+  choosing: '正在用已标注的图像试验其他设置…',
   measuring: '正在测量良品图像…',
   trying: '正在用新限值试检所有已标注的图像…',
   basis: (n) => `这些限值来自 ${n} 张良品图像。`,
-  kept: '您输入的限值、预期数量、文本和以毫米计的尺寸保持不变。',
+  kept: '您选定的设置和限值、预期数量、文本和以毫米计的尺寸保持不变。',
+  otherSettings: (check) => `图像为 ${check} 选出了其他设置。`,
+  gains: {
+    escapes: (from, to) => `通过的不良品图像：${from} → ${to} 张。`,
+    unmeasuredGood: (from, to) => `它未找到目标的良品图像：${from} → ${to} 张。`,
+    stoppedGood: (from, to) => `它拦下的良品图像：${from} → ${to} 张。`,
+    stoppedBad: (from, to) => `它拦下的不良品图像：${from} → ${to} 张。`,
+  },
+  findsNothing: (check, n, all) => `检查项 ${check} 在 ${all} 张良品图像中的 ${n} 张里未找到目标。`,
+  remedies: {
+    gauge:
+      '请打开下方一张被拦下的图像。移动或放大方框，使每张图像中的边缘都在框内，或选择另一条边缘，然后重新设定限值。',
+    colour_area:
+      '请打开下方一张被拦下的图像。将方框移到该颜色上，或重新点选颜色，然后重新设定限值。',
+  },
+  remedy:
+    '请打开下方一张被拦下的图像。移动或放大方框，使每张图像中要检查的目标都在框内，然后重新设定限值。',
+  sameImages: (n) => `其中 ${n} 张图像参与了设置和限值的选择，因此在新零件上的错误可能更多。`,
   tooFew: (checks, least) =>
     `${checks} 的部分限值保持不变，因为已测量并纳入的良品图像少于 ${least} 张。请添加或纳入更多图像。`,
   conflicts: (checks) =>
