@@ -39,7 +39,7 @@ func (s handlers) fitSettings(
 	m *assayv1.FitSettingsRequest,
 	files api.FormFiles,
 ) (*assayv1.FitSettingsResponse, error) {
-	edited, err := editedDraft(files, m.GetEdited())
+	edited, err := EditedDraft(files, m.GetEdited())
 	if err != nil {
 		return nil, err
 	}
