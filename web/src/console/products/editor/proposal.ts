@@ -111,6 +111,10 @@ export const pathOfKey = (key: string): Path =>
 export const setProposed = (yaml: string, setting: Path, value: unknown) =>
   setValue(setValue(yaml, setting, value), noteOf(setting), value)
 
+/** Applies a merge patch to the settings at tools.NAME.KIND, and marks all that it writes as proposed. */
+export const patchProposed = (yaml: string, path: Path, patch: Recipe) =>
+  patched(patched(yaml, path, patch), noteOf(path), patch)
+
 /** Removes a setting's mark, so that a typed value stays a person's choice even if it equals the proposed one. */
 export function unmark(yaml: string, setting: Path): string {
   if (!canBeProposed(setting)) return yaml
