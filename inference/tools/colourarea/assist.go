@@ -66,10 +66,9 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 		return nil, errors.New("the region has hardly any pixel of this colour: click a colour within the region")
 	}
 	limits := firstLimits(m.coverage)
-	// Neighbouring parts may fill the surroundings as they fill the region. That is harmless as long as the range leaves
-	// out a background in both places.
+	// The part itself and its neighbours may fill much of the surroundings, but they leave some background free.
 	const nearlyAll = 80
-	if around := 100 * c.colours.share(s.around); limits.contains(around) && max(around, m.coverage) > nearlyAll {
+	if around := 100 * c.colours.share(s.around); limits.contains(around) && around > nearlyAll {
 		return nil, errors.New("this colour cannot be told from what surrounds it, so an absent part would pass: " +
 			"click a colour that only the part has, or use a background of another colour")
 	}

@@ -125,8 +125,8 @@ type checker struct {
 type measurement struct {
 	coverage float64 // in percent
 	// shades is the range of brightness of the chosen pixels, without their darkest and their brightest tenth.
-	shades   interval
-	refusal  inspection.Problem
+	shades  interval
+	refusal inspection.Problem
 }
 
 const coverageName = "coverage"

@@ -117,10 +117,13 @@ func (c hsv) offsetOf(channel int, value float64) float64 {
 // is rare in the surroundings, because it is then less likely to be the background's.
 func (s sample) dominant() (best hsv) {
 	const seeds, greyWeight = 101, 20
+	s.region = thinned(s.region)
+	s.weights = thinned(s.weights)
+	s.around = thinned(s.around)
 	most := -1.0
 	for i := range seeds {
 		seed := s.region[i*len(s.region)/seeds]
-		r := s.tolerant(seed, seed.hasHue())
+		r := s.distinct(seed)
 		weight := 0.0
 		for k, c := range s.region {
 			if r.contains(c) {
@@ -134,6 +137,15 @@ func (s sample) dominant() (best hsv) {
 		}
 	}
 	return best
+}
+
+// thinned returns up to 2,000 evenly spaced elements.
+func thinned[T any](all []T) []T {
+	few := make([]T, min(len(all), 2000))
+	for i := range few {
+		few[i] = all[i*len(all)/len(few)]
+	}
+	return few
 }
 
 // tolerant returns the range that a surface of the given colour can have in light and shade. Without a hue, only its
@@ -198,14 +210,14 @@ func (s sample) rangeAround(seed hsv) colourRange {
 	return r
 }
 
-// muchOfSurroundings is the share of the surroundings that justifies a less tolerant range.
-const muchOfSurroundings = 0.25
+// much is the share of the pixels that justifies a range which tolerates less change of the light.
+const much = 0.25
 
 // distinct returns a range around c that leaves out the other surfaces. It relies on a faint hue only if the range would
 // otherwise include much of the surroundings.
 func (s sample) distinct(c hsv) colourRange {
 	r := s.separated(c, c.hasHue())
-	if around := r.share(s.around); around > muchOfSurroundings && !c.hasHue() && c.chroma() >= noiseLevels {
+	if around := r.share(s.around); around > much && !c.hasHue() && c.chroma() >= noiseLevels {
 		if tinted := s.separated(c, true); tinted.share(s.around) < around/2 {
 			return tinted
 		}
@@ -217,7 +229,8 @@ func (s sample) distinct(c hsv) colourRange {
 // The brightness comes last, because a change of the light moves it and leaves the other channels alone.
 func (s sample) separated(c hsv, withHue bool) colourRange {
 	const secondSurface = 0.05 // This is its least share of the region or of the surroundings.
-	r := s.tolerant(c, withHue)
+	wide := s.tolerant(c, withHue)
+	r := wide
 	for channel := range r {
 		if channel == hue && !withHue {
 			continue
@@ -228,13 +241,18 @@ func (s sample) separated(c hsv, withHue bool) colourRange {
 		around := others.offsets(s.around, channel, c)
 		both := inside
 		floats.Add(both[:], around[:])
-		density := smoothed(&both, max(2, 1.5*c.perLevel(channel)))
+		density := smoothed(&both, max(2, c.perLevel(channel)))
 		for side, end := range map[int]*float64{-1: &r[channel].from, 1: &r[channel].to} {
 			distance, exists := valleyOf(outwards(density, side))
 			beyond := func(h vision.Histogram) float64 { return floats.Sum(outwards(&h, side)[distance:]) }
-			matters := max(beyond(inside), beyond(around)) > secondSurface
-			if channel == brightness && withHue { // Within a part, two brightnesses of one hue are light and shade.
-				matters = beyond(around) > muchOfSurroundings
+			var matters bool
+			switch {
+			case channel != brightness:
+				matters = max(beyond(inside), beyond(around)) > secondSurface
+			case withHue: // Within the region, two brightnesses of one hue are light and shade.
+				matters = beyond(around) > much
+			default:
+				matters = beyond(around) > secondSurface || beyond(inside) > much
 			}
 			reach := math.Abs(c.offsetOf(channel, *end))
 			if exists && matters && float64(distance) < reach {
@@ -242,7 +260,38 @@ func (s sample) separated(c hsv, withHue bool) colourRange {
 			}
 		}
 	}
+	for _, leftOut := range []interval{
+		{wide[brightness].from, r[brightness].from},
+		{r[brightness].to, wide[brightness].to},
+	} {
+		other := r
+		other[brightness] = leftOut
+		if other.share(s.around) > secondSurface {
+			r[saturation] = s.saturationBetween(r, other, c)
+		}
+	}
 	return r
+}
+
+// saturationBetween returns the saturations of `own` that leave out most of another surface in the surroundings. So far
+// only its brightness keeps that surface out, so a change of the light would let it in. The two saturations may overlap
+// too much for a valley, as those of a black cap and a dark green belt do.
+func (s sample) saturationBetween(own, other colourRange, c hsv) interval {
+	const tail = 0.1
+	middleOf := func(r colourRange, pixels []hsv) interval {
+		h := r.offsets(pixels, saturation, c)
+		at := func(share float64) float64 { return c.shifted(saturation, float64(h.Quantile(share))-noOffset) }
+		return interval{at(tail), at(1 - tail)}
+	}
+	part := middleOf(own, s.region)
+	ground := middleOf(other, s.around)
+	kept := own[saturation]
+	if part.to < ground.from {
+		kept.to = (part.to + ground.from) / 2
+	} else if ground.to < part.from {
+		kept.from = (ground.to + part.from) / 2
+	}
+	return kept
 }
 
 // smoothed returns the histogram after a Gaussian filter. The filter closes the gaps between the few hues and saturations
@@ -250,6 +299,9 @@ func (s sample) separated(c hsv, withHue bool) colourRange {
 func smoothed(h *vision.Histogram, sigma float64) *vision.Histogram {
 	var out vision.Histogram
 	for from, n := range h {
+		if n == 0 {
+			continue
+		}
 		for to := max(from-int(3*sigma), 0); to <= min(from+int(3*sigma), math.MaxUint8); to++ {
 			out[to] += n * math.Exp(-math.Pow(float64(to-from)/sigma, 2)/2)
 		}
@@ -270,7 +322,7 @@ func outwards(h *vision.Histogram, side int) []float64 {
 // valleyOf returns the index that lies midway between the first peak of a density and what follows it, if a deep valley
 // separates the two.
 func valleyOf(density []float64) (index int, exists bool) {
-	const depth, nearSide = 0.3, 0.25
+	const depth, nearSide = 0.4, 0.25
 	for start := 1; start < len(density); start++ {
 		if density[start] >= depth*min(slices.Max(density[:start]), slices.Max(density[start:])) {
 			continue

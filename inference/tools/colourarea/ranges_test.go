@@ -61,7 +61,12 @@ func TestDullCapsAreToldFromTheirBelts(t *testing.T) {
 					for seed, light := range []float64{0.85, 1, 1.15} {
 						noisyCap(c.colour, c.behind, light, 20+uint64(seed)).Judge(t, region, tool).
 							Want(t, inspection.Pass, "")
-						if got := noisyCap(c.behind, c.behind, light, 30).Judge(t, region, tool); got.Verdict == inspection.Pass {
+						if got := noisyCap(
+							c.behind,
+							c.behind,
+							light,
+							30,
+						).Judge(t, region, tool); got.Verdict == inspection.Pass {
 							t.Errorf("the empty belt passes in %g times the light: %s", light, tool)
 						}
 					}
@@ -110,4 +115,19 @@ func TestGoodImagesDoNotNarrowTheRangeOfAStain(t *testing.T) {
 	speck := dot(2, red, cardboard, 1, plain)
 	fitted, _ := tooltest.ProposeLimits(t, region, tool, speck, speck, speck, speck, speck)
 	dot(20, rgb{80, 12, 14}, cardboard, 1, plain).Judge(t, region, fitted).Want(t, inspection.Fail, "")
+}
+
+func TestBadImagesChooseANarrowerRange(t *testing.T) {
+	orange := rgb{200, 60, 30} // Its hue is only 12 degrees from that of red.
+	good := tenCaps(red, cardboard)
+	first := click(t, good[0], "40,40")
+	unseen := noisyCap(orange, cardboard, 1, 20)
+	unseen.Judge(t, region, tooltest.Fit(t, region, first, good, nil)).Want(t, inspection.Pass, "")
+	fitted := tooltest.Fit(t, region, first, good, tenCaps(orange, cardboard)[:2])
+	unseen.Judge(t, region, fitted).Want(t, inspection.Fail, "")
+	for _, gain := range []float64{0.8, 1.2} {
+		noisyCap(red, cardboard, gain, 21).Judge(t, region, fitted).Want(t, inspection.Pass, "")
+	}
+	typed := first + ", proposed: {min: 1}"
+	unseen.Judge(t, region, tooltest.Fit(t, region, typed, good, []tooltest.Frame{unseen})).Want(t, inspection.Pass, "")
 }

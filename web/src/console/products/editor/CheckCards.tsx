@@ -23,13 +23,19 @@ export function CheckCards({
   return (
     <div className="check-cards">
       {cardsIn(language).map(({ name, kind, picture, title, example }) => (
-        <button key={name} type="button" disabled={kind in unavailable} onClick={() => onChosen(name)}>
+        <button
+          key={name}
+          type="button"
+          disabled={kind in unavailable}
+          onClick={() => onChosen(name)}
+        >
           <svg viewBox="0 0 96 56" aria-hidden="true">
             {Object.entries(picture).map(([role, path]) => (
               <path key={role} data-role={role} d={path} />
             ))}
           </svg>
-          <b>{title}</b> <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
+          <b>{title}</b>{' '}
+          <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
         </button>
       ))}
     </div>

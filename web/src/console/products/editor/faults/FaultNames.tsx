@@ -55,7 +55,8 @@ function avoidHandles(question: HTMLElement) {
     const { left, right, top, bottom } = question.getBoundingClientRect()
     return handles
       .map((it) => it.getBoundingClientRect())
-      .filter((it) => it.right > left && it.left < right && it.bottom > top && it.top < bottom).length
+      .filter((it) => it.right > left && it.left < right && it.bottom > top && it.top < bottom)
+      .length
   }
   const places = ['top-right', 'bottom-right', 'top-left']
   const covered = places.map(coveredAt)

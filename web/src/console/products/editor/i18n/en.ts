@@ -121,8 +121,7 @@ export const en = {
   plcNumberHint: 'A PLC selects the product by it. No two products may share one.',
   plcValues: {
     hint: 'The PLC receives up to eight measured values with each verdict.',
-    nothing:
-      'To send measured values to the PLC, add a check that measures.',
+    nothing: 'To send measured values to the PLC, add a check that measures.',
     position: (position: number) => `PLC value ${position}`,
     reading: (reading: string) => `This image: ${reading}`,
     unused: 'Not used',
