@@ -1,9 +1,9 @@
 // The filmstrip shows the product's collection, so one upload serves the editor, the test and teaching.
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { auditConsole } from './support/audit.ts'
 import { countsOf, expectTested, long } from './support/collection.ts'
-import { addCheck, expectVerdict, panel, placeOf, tryFiles } from './support/editor.ts'
+import { addCheck, expectVerdict, field, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, openTab, saveAndRelease } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
@@ -135,4 +135,90 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await review.button('Save and release').click()
     await expect(page.getByText('Released. The new version')).toBeVisible(long)
   })
+})
+
+test('mistakes are counted alike everywhere, and a newly missed image is accepted', async ({
+  node,
+  page,
+  review,
+}) => {
+  // The limits are too high at first. Lowering them mends three false calls and two misses, but loses grey-95.
+  const greys = { good: [100, 101, 102, 120, 121, 122], defect: [30, 95, 145, 146] }
+  const saveGrey = (grey: number, ...path: string[]) =>
+    writeFileSync(node.path(...path), Buffer.concat([Buffer.from('P5\n64 64\n255\n'), Buffer.alloc(64 * 64, grey)]))
+  for (const [folder, levels] of Object.entries(greys)) {
+    mkdirSync(node.path('lamps', folder), { recursive: true })
+    for (const grey of levels) saveGrey(grey, 'lamps', folder, `grey-${grey}.pgm`)
+  }
+  const recipe = [
+    'name: lamp',
+    'budget: 60s',
+    'image: {size: [64, 64]}',
+    'regions: [{name: glow, tool: glow, box: [8, 8, 56, 56]}]',
+    'tools: {glow: {brightness: {min: 110, max: 150}}}',
+  ]
+  writeFileSync(node.path('lamp.yaml'), recipe.join('\n'))
+  await node.cli(['recipes', 'apply', 'lamp.yaml', '--reason=A check'])
+  await node.cli(['testsets', 'add', 'lamp', 'lamps'])
+  const tile = page.getByRole('link', { name: 'lamp Active' })
+  const header = page.locator('.product-quality')
+  const strip = page.getByRole('region', { name: 'Filmstrip' })
+  const first = 'Missed 2 of 4, false calls 3 of 6'
+  const change = 'Missed 2 → 1 of 4, false calls 3 → 0 of 6'
+
+  await test.step('the list starts no test, but the header does', async () => {
+    const started: string[] = []
+    page.on('request', (it) => void (it.url().endsWith('/test') && started.push(it.url())))
+    await review.open(node, { hash: 'products' })
+    await expect(tile).toContainText('not tested yet: 10')
+    await expect(tile).toContainText('No parts yet')
+    expect(started).toEqual([])
+    await tile.click()
+    await expect(header).toContainText(first)
+    await expect(header).not.toContainText('Not yet tested')
+  })
+
+  await test.step('the filmstrip marks and filters the mistakes', async () => {
+    await expect(strip).toContainText(first)
+    await expect(strip.getByRole('button', { name: /^grey-14\d.*Missed$/ })).toHaveCount(2)
+    await expect(strip.locator('[data-mistake] .badge.pass')).toHaveCount(0)
+    await strip.getByRole('button', { name: 'grey-145' }).click()
+    await auditConsole(review, 'mistakes-filmstrip')
+    await strip.getByRole('combobox').selectOption({ label: 'Mistakes 5' })
+    await expect(strip.getByRole('listitem')).toHaveCount(5)
+    await field(page, 'Darkest grey level').fill('90')
+    await field(page, 'Brightest grey level').fill('135')
+    await expect(strip).toContainText(change)
+    await expect(strip.getByRole('listitem')).toHaveText([/Missed.*grey-95/])
+    await review.screenshot('mistakes-edited')
+  })
+
+  await test.step('the gate shows the gain, and needs a consent to the image', async () => {
+    await saveAndRelease(page, 'Lower limits')
+    const gate = review.section('Draft')
+    await expect(gate.first()).toContainText(change)
+    await expect(gate.first()).toContainText('It would miss 1 bad image')
+    await expect(page.getByText('Images judged')).toBeVisible()
+    expect(await page.getByRole('main').innerText()).not.toMatch(/interval|p99|unknown/)
+    await auditConsole(review, 'mistakes-gate')
+    await review.button('Accept these images…').click()
+    await expect(review.dialog).toContainText(change)
+    const consent = review.dialog.getByLabel('I accept: grey-95.pgm')
+    await expect(consent).not.toBeChecked()
+    await expect(review.dialog.getByLabel('Reason')).toHaveValue('')
+    await review.dialog.getByLabel('Reason').fill('A dim lamp does no harm')
+    await review.button('Accept and release').click()
+    await expect(consent).toBeFocused() // the browser refuses the form
+    await consent.check()
+    await review.screenshot('mistakes-accept')
+    await review.button('Accept and release').click()
+    await expect(review.dialog).toBeHidden()
+    expect(await node.cli(['audit', '--overrides', '--json'])).toMatch(/may miss defect\/grey-95/)
+  })
+
+  const released = 'Missed 1 of 4, false calls 0 of 6'
+  await expect(header).toContainText(released)
+  await review.navigate('products')
+  await expect(tile).toContainText(released)
+  await review.screenshot('mistakes-list')
 })

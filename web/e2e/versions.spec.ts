@@ -87,11 +87,11 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await main.getByText('the change as YAML').click()
   await expect(review.section('Changes').locator('.removed').first()).toContainText('0.49')
   await expect(main).toContainText('Not checked yet')
-  await expect(main).toContainText('Not yet tested with bad parts.')
+  await expect(main).toContainText(`Missed 0 → ${defective.length} of ${defective.length}`)
   await review.button('Run a replay').click()
   await confirm(review, 'Start')
   await expect(main).toContainText(
-    `It would pass ${defective.length} images with a confirmed defect`,
+    `It would miss ${defective.length} bad images`,
   )
   await expect(main).toContainText(`Missed 0 of ${defective.length}`)
   const before = main.getByRole('figure', { name: 'Before: Released version' })
