@@ -195,9 +195,9 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
 
   await test.step('the gate shows the gain, and needs a consent to the image', async () => {
     await saveAndRelease(page, 'Lower limits')
-    const gate = review.section('Draft')
-    await expect(gate.first()).toContainText(change)
-    await expect(gate.first()).toContainText('It would miss 1 bad image')
+    const gate = review.section('Draft 1')
+    await expect(gate).toContainText(change)
+    await expect(gate).toContainText('It would miss 1 bad image')
     await expect(page.getByText('Images judged')).toBeVisible()
     expect(await page.getByRole('main').innerText()).not.toMatch(/interval|p99|unknown/)
     await auditConsole(review, 'mistakes-gate')
@@ -210,7 +210,7 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
     await review.button('Accept and release').click()
     await expect(consent).toBeFocused() // the browser refuses the form
     await consent.check()
-    await review.screenshot('mistakes-accept')
+    await review.screenshot('mistakes-accept-en')
     await review.button('Accept and release').click()
     await expect(review.dialog).toBeHidden()
     expect(await node.cli(['audit', '--overrides', '--json'])).toMatch(/may miss defect\/grey-95/)

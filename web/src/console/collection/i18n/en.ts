@@ -8,7 +8,7 @@ export const en = {
     onlyBad: (missed: string) => `Missed ${missed}`,
     onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
     untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
-    aside: (notes: string[]) => ` (${notes.join(', ')})`,
+    aside: (notes: string[]) => `(${notes.join(', ')})`,
     notes: {
       fitted: (n: number) => `${n} chose the settings`,
       taught: (n: number) => `${n} taught`,
