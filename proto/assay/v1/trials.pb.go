@@ -656,6 +656,376 @@ func (x *LimitReading) GetRoom() float64 {
 	return 0
 }
 
+// One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file.
+type LabelledImage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of an image in the request's test set.
+	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	// The id of a recorded result.
+	Result string `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	// The image shows a bad part. Otherwise, it shows a good part.
+	Bad bool `protobuf:"varint,3,opt,name=bad,proto3" json:"bad,omitempty"`
+	// The side of the part that the image shows, unless its frame has stated one.
+	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
+	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The image is good only because an operator cleared its calls, so it chooses nothing.
+	Cleared       bool `protobuf:"varint,6,opt,name=cleared,proto3" json:"cleared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelledImage) Reset() {
+	*x = LabelledImage{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelledImage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelledImage) ProtoMessage() {}
+
+func (x *LabelledImage) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelledImage.ProtoReflect.Descriptor instead.
+func (*LabelledImage) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LabelledImage) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetBad() bool {
+	if x != nil {
+		return x.Bad
+	}
+	return false
+}
+
+func (x *LabelledImage) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetCleared() bool {
+	if x != nil {
+		return x.Cleared
+	}
+	return false
+}
+
+type FitSettingsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	// The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large.
+	Images []*LabelledImage `protobuf:"bytes,2,rep,name=images,proto3" json:"images,omitempty"`
+	// The test set that contains the images' items.
+	TestSet string `protobuf:"bytes,3,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	// The camera and calibration to assume for files, as in TryImageRequest.
+	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsRequest) Reset() {
+	*x = FitSettingsRequest{}
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsRequest) ProtoMessage() {}
+
+func (x *FitSettingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsRequest.ProtoReflect.Descriptor instead.
+func (*FitSettingsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FitSettingsRequest) GetEdited() *EditedRecipe {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetImages() []*LabelledImage {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
+}
+
+func (x *FitSettingsRequest) GetOptics() *Optics {
+	if x != nil {
+		return x.Optics
+	}
+	return nil
+}
+
+type FitSettingsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each tool for which the images have shown better settings than the present ones.
+	Tools []*FittedSettings `protobuf:"bytes,1,rep,name=tools,proto3" json:"tools,omitempty"`
+	// The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`.
+	Images []int32 `protobuf:"varint,2,rep,packed,name=images,proto3" json:"images,omitempty"`
+	// The short id of each image of the request. It is empty for a file that cannot be read.
+	ShortIds      []string `protobuf:"bytes,3,rep,name=short_ids,json=shortIds,proto3" json:"short_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsResponse) Reset() {
+	*x = FitSettingsResponse{}
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsResponse) ProtoMessage() {}
+
+func (x *FitSettingsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsResponse.ProtoReflect.Descriptor instead.
+func (*FitSettingsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *FitSettingsResponse) GetTools() []*FittedSettings {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetImages() []int32 {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetShortIds() []string {
+	if x != nil {
+		return x.ShortIds
+	}
+	return nil
+}
+
+// The settings that the labelled images have chosen for one tool.
+type FittedSettings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send
+	// a ProposeLimitsRequest next.
+	Patch string `protobuf:"bytes,2,opt,name=patch,proto3" json:"patch,omitempty"`
+	// How the present settings did, after they had got limits from the good images.
+	Before *FitOutcome `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	// How the chosen settings did.
+	After         *FitOutcome `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FittedSettings) Reset() {
+	*x = FittedSettings{}
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FittedSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FittedSettings) ProtoMessage() {}
+
+func (x *FittedSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FittedSettings.ProtoReflect.Descriptor instead.
+func (*FittedSettings) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FittedSettings) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetPatch() string {
+	if x != nil {
+		return x.Patch
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetBefore() *FitOutcome {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *FittedSettings) GetAfter() *FitOutcome {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+// How one tool's settings did on the images that chose them.
+type FitOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of good images in which the tool finds nothing to measure.
+	UnmeasuredGood int32 `protobuf:"varint,1,opt,name=unmeasured_good,json=unmeasuredGood,proto3" json:"unmeasured_good,omitempty"`
+	// The number of good images that the tool stops, including the unmeasured ones.
+	StoppedGood int32 `protobuf:"varint,2,opt,name=stopped_good,json=stoppedGood,proto3" json:"stopped_good,omitempty"`
+	// The number of bad images that the tool stops.
+	StoppedBad int32 `protobuf:"varint,3,opt,name=stopped_bad,json=stoppedBad,proto3" json:"stopped_bad,omitempty"`
+	// The number of bad images that pass the whole product.
+	Escapes       int32 `protobuf:"varint,4,opt,name=escapes,proto3" json:"escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitOutcome) Reset() {
+	*x = FitOutcome{}
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitOutcome) ProtoMessage() {}
+
+func (x *FitOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitOutcome.ProtoReflect.Descriptor instead.
+func (*FitOutcome) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FitOutcome) GetUnmeasuredGood() int32 {
+	if x != nil {
+		return x.UnmeasuredGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedGood() int32 {
+	if x != nil {
+		return x.StoppedGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedBad() int32 {
+	if x != nil {
+		return x.StoppedBad
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetEscapes() int32 {
+	if x != nil {
+		return x.Escapes
+	}
+	return 0
+}
+
 // The readings of one good image.
 type MeasuredImage struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -670,7 +1040,7 @@ type MeasuredImage struct {
 
 func (x *MeasuredImage) Reset() {
 	*x = MeasuredImage{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +1052,7 @@ func (x *MeasuredImage) String() string {
 func (*MeasuredImage) ProtoMessage() {}
 
 func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +1065,7 @@ func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredImage.ProtoReflect.Descriptor instead.
 func (*MeasuredImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MeasuredImage) GetReadings() []*LimitReading {
@@ -730,7 +1100,7 @@ type ProposeLimitsRequest struct {
 
 func (x *ProposeLimitsRequest) Reset() {
 	*x = ProposeLimitsRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +1112,7 @@ func (x *ProposeLimitsRequest) String() string {
 func (*ProposeLimitsRequest) ProtoMessage() {}
 
 func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +1125,7 @@ func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposeLimitsRequest) GetEdited() *EditedRecipe {
@@ -784,7 +1154,7 @@ type ProposeLimitsResponse struct {
 
 func (x *ProposeLimitsResponse) Reset() {
 	*x = ProposeLimitsResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -796,7 +1166,7 @@ func (x *ProposeLimitsResponse) String() string {
 func (*ProposeLimitsResponse) ProtoMessage() {}
 
 func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -809,7 +1179,7 @@ func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeLimitsResponse) GetTools() []*ProposedLimits {
@@ -848,7 +1218,7 @@ type ProposedLimits struct {
 
 func (x *ProposedLimits) Reset() {
 	*x = ProposedLimits{}
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -860,7 +1230,7 @@ func (x *ProposedLimits) String() string {
 func (*ProposedLimits) ProtoMessage() {}
 
 func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -873,7 +1243,7 @@ func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedLimits.ProtoReflect.Descriptor instead.
 func (*ProposedLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposedLimits) GetTool() string {
@@ -941,7 +1311,7 @@ type LimitOutlier struct {
 
 func (x *LimitOutlier) Reset() {
 	*x = LimitOutlier{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -953,7 +1323,7 @@ func (x *LimitOutlier) String() string {
 func (*LimitOutlier) ProtoMessage() {}
 
 func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -966,7 +1336,7 @@ func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOutlier.ProtoReflect.Descriptor instead.
 func (*LimitOutlier) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LimitOutlier) GetImage() int32 {
@@ -1006,7 +1376,7 @@ type FindPartRequest struct {
 
 func (x *FindPartRequest) Reset() {
 	*x = FindPartRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1018,7 +1388,7 @@ func (x *FindPartRequest) String() string {
 func (*FindPartRequest) ProtoMessage() {}
 
 func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1031,7 +1401,7 @@ func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
 func (*FindPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
 }
 
 type FindPartResponse struct {
@@ -1044,7 +1414,7 @@ type FindPartResponse struct {
 
 func (x *FindPartResponse) Reset() {
 	*x = FindPartResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1426,7 @@ func (x *FindPartResponse) String() string {
 func (*FindPartResponse) ProtoMessage() {}
 
 func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1439,7 @@ func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
 func (*FindPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FindPartResponse) GetBox() *Box {
@@ -1099,7 +1469,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1481,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1494,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -1182,7 +1552,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1194,7 +1564,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1207,7 +1577,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -1262,7 +1632,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1644,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1657,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -1332,7 +1702,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1714,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1727,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -1442,7 +1812,35 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x01R\x06number\x12\x12\n" +
-	"\x04room\x18\x04 \x01(\x01R\x04room\"y\n" +
+	"\x04room\x18\x04 \x01(\x01R\x04room\"\x99\x01\n" +
+	"\rLabelledImage\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\x12\x10\n" +
+	"\x03bad\x18\x03 \x01(\bR\x03bad\x12\x12\n" +
+	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\tR\treference\x12\x18\n" +
+	"\acleared\x18\x06 \x01(\bR\acleared\"\xba\x01\n" +
+	"\x12FitSettingsRequest\x12.\n" +
+	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12/\n" +
+	"\x06images\x18\x02 \x03(\v2\x17.assay.v1.LabelledImageR\x06images\x12\x19\n" +
+	"\btest_set\x18\x03 \x01(\tR\atestSet\x12(\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"z\n" +
+	"\x13FitSettingsResponse\x12.\n" +
+	"\x05tools\x18\x01 \x03(\v2\x18.assay.v1.FittedSettingsR\x05tools\x12\x16\n" +
+	"\x06images\x18\x02 \x03(\x05R\x06images\x12\x1b\n" +
+	"\tshort_ids\x18\x03 \x03(\tR\bshortIds\"\x94\x01\n" +
+	"\x0eFittedSettings\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x14\n" +
+	"\x05patch\x18\x02 \x01(\tR\x05patch\x12,\n" +
+	"\x06before\x18\x03 \x01(\v2\x14.assay.v1.FitOutcomeR\x06before\x12*\n" +
+	"\x05after\x18\x04 \x01(\v2\x14.assay.v1.FitOutcomeR\x05after\"\x93\x01\n" +
+	"\n" +
+	"FitOutcome\x12'\n" +
+	"\x0funmeasured_good\x18\x01 \x01(\x05R\x0eunmeasuredGood\x12!\n" +
+	"\fstopped_good\x18\x02 \x01(\x05R\vstoppedGood\x12\x1f\n" +
+	"\vstopped_bad\x18\x03 \x01(\x05R\n" +
+	"stoppedBad\x12\x18\n" +
+	"\aescapes\x18\x04 \x01(\x05R\aescapes\"y\n" +
 	"\rMeasuredImage\x122\n" +
 	"\breadings\x18\x01 \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12\x18\n" +
 	"\acleared\x18\x02 \x01(\bR\acleared\x12\x1a\n" +
@@ -1507,7 +1905,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -1516,66 +1914,77 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*TryImageRequest)(nil),       // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),      // 5: assay.v1.TryImageResponse
 	(*LimitReading)(nil),          // 6: assay.v1.LimitReading
-	(*MeasuredImage)(nil),         // 7: assay.v1.MeasuredImage
-	(*ProposeLimitsRequest)(nil),  // 8: assay.v1.ProposeLimitsRequest
-	(*ProposeLimitsResponse)(nil), // 9: assay.v1.ProposeLimitsResponse
-	(*ProposedLimits)(nil),        // 10: assay.v1.ProposedLimits
-	(*LimitOutlier)(nil),          // 11: assay.v1.LimitOutlier
-	(*FindPartRequest)(nil),       // 12: assay.v1.FindPartRequest
-	(*FindPartResponse)(nil),      // 13: assay.v1.FindPartResponse
-	(*RegionSketch)(nil),          // 14: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
-	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
-	nil,                           // 18: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 19: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 20: assay.v1.ProposedLimits.SettingsEntry
-	(*TemplateFile)(nil),          // 21: assay.v1.TemplateFile
-	(*Optics)(nil),                // 22: assay.v1.Optics
-	(*Judgement)(nil),             // 23: assay.v1.Judgement
-	(*Region)(nil),                // 24: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(Verdict)(0),                  // 26: assay.v1.Verdict
-	(Truth)(0),                    // 27: assay.v1.Truth
-	(*Box)(nil),                   // 28: assay.v1.Box
-	(*Point)(nil),                 // 29: assay.v1.Point
-	(*Tool)(nil),                  // 30: assay.v1.Tool
+	(*LabelledImage)(nil),         // 7: assay.v1.LabelledImage
+	(*FitSettingsRequest)(nil),    // 8: assay.v1.FitSettingsRequest
+	(*FitSettingsResponse)(nil),   // 9: assay.v1.FitSettingsResponse
+	(*FittedSettings)(nil),        // 10: assay.v1.FittedSettings
+	(*FitOutcome)(nil),            // 11: assay.v1.FitOutcome
+	(*MeasuredImage)(nil),         // 12: assay.v1.MeasuredImage
+	(*ProposeLimitsRequest)(nil),  // 13: assay.v1.ProposeLimitsRequest
+	(*ProposeLimitsResponse)(nil), // 14: assay.v1.ProposeLimitsResponse
+	(*ProposedLimits)(nil),        // 15: assay.v1.ProposedLimits
+	(*LimitOutlier)(nil),          // 16: assay.v1.LimitOutlier
+	(*FindPartRequest)(nil),       // 17: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),      // 18: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),          // 19: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),      // 20: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),        // 21: assay.v1.ProposalOption
+	(*SketchMark)(nil),            // 22: assay.v1.SketchMark
+	nil,                           // 23: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 24: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 25: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 26: assay.v1.TemplateFile
+	(*Optics)(nil),                // 27: assay.v1.Optics
+	(*Judgement)(nil),             // 28: assay.v1.Judgement
+	(*Region)(nil),                // 29: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
+	(Verdict)(0),                  // 31: assay.v1.Verdict
+	(Truth)(0),                    // 32: assay.v1.Truth
+	(*Box)(nil),                   // 33: assay.v1.Box
+	(*Point)(nil),                 // 34: assay.v1.Point
+	(*Tool)(nil),                  // 35: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	21, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	26, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	22, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	18, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	23, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	24, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	25, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	22, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	27, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	23, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	28, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	29, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	30, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	27, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	19, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	19, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	26, // 13: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
-	27, // 14: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
-	6,  // 15: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 16: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 17: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	10, // 18: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	11, // 19: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	20, // 20: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 21: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	28, // 22: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	17, // 23: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 24: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	16, // 25: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	17, // 26: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	29, // 27: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	30, // 28: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	29, // [29:29] is the sub-list for method output_type
-	29, // [29:29] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	24, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	31, // 13: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	32, // 14: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	0,  // 15: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 16: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
+	27, // 17: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
+	10, // 18: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
+	11, // 19: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
+	11, // 20: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
+	6,  // 21: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 22: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	12, // 23: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	15, // 24: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	16, // 25: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	25, // 26: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 27: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	33, // 28: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	22, // 29: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	20, // 30: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	21, // 31: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	22, // 32: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	34, // 33: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	35, // 34: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1587,14 +1996,14 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
