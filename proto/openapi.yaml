@@ -11723,9 +11723,6 @@ components:
           items:
             $ref: '#/components/schemas/Box'
           description: The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box.
-        fitted:
-          type: boolean
-          description: The image has chosen settings or limits of the tested recipe.
       required:
         - item
         - outcome
@@ -11737,7 +11734,6 @@ components:
         - reason
         - misclassified
         - marks
-        - fitted
     CollectionSummary:
       type: object
       properties:
@@ -11814,10 +11810,6 @@ components:
           items:
             $ref: '#/components/schemas/Problem'
           description: For a draft with a new version of a taught model, what becomes of the verdict FAIL.
-        fittedImages:
-          type: integer
-          description: The number of labelled images that have chosen settings or limits of the tested recipe. Their counts are better than those of new parts will be.
-          format: int32
         mistakes:
           allOf:
             - $ref: '#/components/schemas/Mistakes'
@@ -11843,7 +11835,6 @@ components:
         - relabelled
         - refusedGood
         - notes
-        - fittedImages
         - mistakes
     ConfirmTakeoverRequest:
       type: object

@@ -145,7 +145,10 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
   // The limits are too high at first. Lowering them mends three false calls and two misses, but loses grey-95.
   const greys = { good: [100, 101, 102, 120, 121, 122], defect: [30, 95, 145, 146] }
   const saveGrey = (grey: number, ...path: string[]) =>
-    writeFileSync(node.path(...path), Buffer.concat([Buffer.from('P5\n64 64\n255\n'), Buffer.alloc(64 * 64, grey)]))
+    writeFileSync(
+      node.path(...path),
+      Buffer.concat([Buffer.from('P5\n64 64\n255\n'), Buffer.alloc(64 * 64, grey)]),
+    )
   for (const [folder, levels] of Object.entries(greys)) {
     mkdirSync(node.path('lamps', folder), { recursive: true })
     for (const grey of levels) saveGrey(grey, 'lamps', folder, `grey-${grey}.pgm`)
@@ -220,5 +223,20 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
   await expect(header).toContainText(released)
   await review.navigate('products')
   await expect(tile).toContainText(released)
-  await review.screenshot('mistakes-list')
+
+  await test.step('counts say so if their images chose the settings', async () => {
+    const { items } = await node.get<{ items: { id: string }[] }>('v1/testsets/lamp')
+    const fitted = items.slice(0, 7).map(({ id }) => `${id.slice(0, 6)}-${id.slice(-6)}`)
+    const edited = [...recipe, `fitted_to: ${JSON.stringify(fitted)}`].join('\n')
+    writeFileSync(node.path('lamp.yaml'), edited.replace('110, max: 150', '90, max: 135'))
+    await node.cli(['recipes', 'apply', 'lamp.yaml', '--base=2', '--reason=Fitted'])
+    await tile.click()
+    const noted = `${released} (7 chose the settings)`
+    for (const place of [header, strip]) await expect(place).toContainText(noted)
+    await header.getByText(released).click()
+    await auditConsole(review, 'mistakes-fitted', { quick: true })
+    await review.navigate('products')
+    await expect(tile).toContainText(noted)
+    await review.screenshot('mistakes-list')
+  })
 })

@@ -90,9 +90,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(main).toContainText(`Missed 0 → ${defective.length} of ${defective.length}`)
   await review.button('Run a replay').click()
   await confirm(review, 'Start')
-  await expect(main).toContainText(
-    `It would miss ${defective.length} bad images`,
-  )
+  await expect(main).toContainText(`It would miss ${defective.length} bad images`)
   await expect(main).toContainText(`Missed 0 of ${defective.length}`)
   const before = main.getByRole('figure', { name: 'Before: Released version' })
   const after = main.getByRole('figure', { name: 'After: Draft' })

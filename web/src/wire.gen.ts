@@ -4948,8 +4948,6 @@ export interface components {
             misclassified: string[];
             /** @description The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box. */
             marks: components["schemas"]["Box"][];
-            /** @description The image has chosen settings or limits of the tested recipe. */
-            fitted: boolean;
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -5017,11 +5015,6 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
-            /**
-             * Format: int32
-             * @description The number of labelled images that have chosen settings or limits of the tested recipe. Their counts are better than those of new parts will be.
-             */
-            fittedImages: number;
             /** @description The mistakes on all labelled images, whatever their source. */
             mistakes: components["schemas"]["Mistakes"] | null;
         };

@@ -37,6 +37,9 @@ func (r result) mistakes() *assayv1.Mistakes {
 				m.Missed++
 			}
 		}
+		if im.fitted {
+			m.Fitted++
+		}
 		switch {
 		case im.source == thresholds.SourceHeldOut || im.source == thresholds.SourceLearned:
 			m.Taught++

@@ -37,7 +37,10 @@ func TestMistakesCountEveryLabelledImageThatHasAVerdict(t *testing.T) {
 			)
 		}
 	}
+	r.images[0].fitted = true
+	r.images[len(r.images)-1].fitted = true // This image is not counted.
 	want := &assayv1.Mistakes{Bad: 5, Missed: 2, Good: 6, FalseCalls: 3, Pending: 1, Taught: 1, BadFromLine: 1}
+	want.Fitted = 1
 	if got := r.mistakes(); !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -40,7 +40,6 @@ func (r result) summary() *assayv1.CollectionSummary {
 	for _, im := range r.images {
 		outcomes[im.outcome()]++
 		if im.fitted && im.item.Kind != inspection.TestUndecided {
-			s.FittedImages++
 			fitted[im.item.Part] = true
 		}
 		switch label := im.item.Kind.Truth(); {
@@ -165,7 +164,6 @@ func fromImage(im image) *assayv1.CollectionImage {
 		Source:  proto.EnumByName[assayv1.ScoreSource](im.source),
 		Problem: im.kept.Problem,
 		Part:    im.item.Part,
-		Fitted:  im.fitted,
 		Marks:   proto.MapSlice(im.marks[:min(len(im.marks), maxMarks)], proto.FromBox),
 
 		Misclassified: im.misclassified(),

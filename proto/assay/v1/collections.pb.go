@@ -316,9 +316,6 @@ type CollectionSummary struct {
 	RefusedGood int32 `protobuf:"varint,16,opt,name=refused_good,json=refusedGood,proto3" json:"refused_good,omitempty"`
 	// For a draft with a new version of a taught model, what becomes of the verdict FAIL.
 	Notes []*Problem `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
-	// The number of labelled images that have chosen settings or limits of the tested recipe. Their counts are better
-	// than those of new parts will be.
-	FittedImages int32 `protobuf:"varint,80,opt,name=fitted_images,json=fittedImages,proto3" json:"fitted_images,omitempty"`
 	// The mistakes on all labelled images, whatever their source.
 	Mistakes      *Mistakes `protobuf:"bytes,100,opt,name=mistakes,proto3" json:"mistakes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -479,13 +476,6 @@ func (x *CollectionSummary) GetNotes() []*Problem {
 		return x.Notes
 	}
 	return nil
-}
-
-func (x *CollectionSummary) GetFittedImages() int32 {
-	if x != nil {
-		return x.FittedImages
-	}
-	return 0
 }
 
 func (x *CollectionSummary) GetMistakes() *Mistakes {
@@ -704,9 +694,7 @@ type CollectionImage struct {
 	Misclassified []string `protobuf:"bytes,40,rep,name=misclassified,proto3" json:"misclassified,omitempty"`
 	// The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has
 	// the one box that came closest to being called, if any. A held-out score has no box.
-	Marks []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
-	// The image has chosen settings or limits of the tested recipe.
-	Fitted        bool `protobuf:"varint,80,opt,name=fitted,proto3" json:"fitted,omitempty"`
+	Marks         []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -816,13 +804,6 @@ func (x *CollectionImage) GetMarks() []*Box {
 		return x.Marks
 	}
 	return nil
-}
-
-func (x *CollectionImage) GetFitted() bool {
-	if x != nil {
-		return x.Fitted
-	}
-	return false
 }
 
 type TestCollectionRequest struct {
@@ -2028,7 +2009,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xd0\x06\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xab\x06\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -2054,8 +2035,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"relabelled\x18\x0f \x01(\x05R\n" +
 	"relabelled\x12!\n" +
 	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
-	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x12#\n" +
-	"\rfitted_images\x18P \x01(\x05R\ffittedImages\x12.\n" +
+	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x12.\n" +
 	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -2075,7 +2055,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xbd\x03\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xa5\x03\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -2087,8 +2067,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
 	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12$\n" +
 	"\rmisclassified\x18( \x03(\tR\rmisclassified\x12#\n" +
-	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marks\x12\x16\n" +
-	"\x06fitted\x18P \x01(\bR\x06fittedB\b\n" +
+	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marksB\b\n" +
 	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +

@@ -38,8 +38,7 @@ export function MistakeCounts({ now, before }: Props) {
   )
   return (
     <span className="mistake-counts">
-      <span>{title}</span>{' '}
-      {notes.length > 0 && <span className="muted">{text.aside(notes)}</span>}
+      <span>{title}</span> {notes.length > 0 && <span className="muted">{text.aside(notes)}</span>}
     </span>
   )
 }

@@ -137,11 +137,12 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
   )
 }
 
-const mistakesOf = ({ all, learned }: ReplayReport, side: 'draft' | 'baseline') => ({
+const mistakesOf = ({ all, learned, fittedImages }: ReplayReport, side: 'draft' | 'baseline') => ({
   bad: all.defective,
   missed: all[side].missed,
   good: all[side].falseCalls.of,
   falseCalls: all[side].falseCalls.count,
+  fitted: fittedImages,
   taught: learned.good + learned.defective,
 })
 

@@ -23,6 +23,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
 import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
@@ -118,7 +119,7 @@ export function Editor(props: Props) {
     judged: trial.strip.judged,
     revision: active?.revision,
     hasNewModel: unsaved.models.length > 0,
-    isFitted: () => false,
+    isFitted: (item) => wasFittedTo(recipe ?? {}, item),
   })
   const onTemplate = useResponse(
     trial.judge,
