@@ -133,7 +133,7 @@ func (s sample) dominant() (best hsv) {
 		weight *= (greyWeight + seed.chroma()*seed[saturation]/100) * (1.01 - r.share(s.around))
 		if weight > most {
 			most = weight
-			best = seed
+			best = r.median(s.region, seed) // The most vivid seed of a grey surface is only its noisiest pixel.
 		}
 	}
 	return best
@@ -266,7 +266,7 @@ func (s sample) separated(c hsv, withHue bool) colourRange {
 	} {
 		other := r
 		other[brightness] = leftOut
-		if other.share(s.around) > secondSurface {
+		if leftOut.from < leftOut.to && other.share(s.around) > secondSurface {
 			r[saturation] = s.saturationBetween(r, other, c)
 		}
 	}

@@ -13,6 +13,7 @@ import { ChangeList } from '../../../versions/ChangeList.tsx'
 import type { StripImage } from '../../try/api.ts'
 import { nameOf, Sample } from '../../try/Filmstrip.tsx'
 import { useEditing } from '../context.ts'
+import { hasProposedImageLimits } from '../imageLimits.ts'
 import { keysAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import { kindOf } from '../toolKinds.ts'
 import { valueAt } from '../yamlEdit.ts'
@@ -25,7 +26,8 @@ export function LimitsButton({ disabled }: { disabled: boolean }) {
   const { recipe, collection } = useEditing()
   const [open, setOpen] = useState(false)
   const tools = keysAt(recipe, ['tools']).map((it) => valueAt(recipe, ['tools', it]) as Recipe)
-  if (!tools.some((it) => kindOf(it)?.setLimit && it.proposed)) return null
+  const hasProposedTool = tools.some((it) => kindOf(it)?.setLimit && it.proposed)
+  if (!hasProposedTool && !hasProposedImageLimits(recipe)) return null
   return (
     <>
       <button
@@ -143,7 +145,7 @@ function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
   const { edit } = useEditing()
   const { tools, choices, yaml } = proposal!
   const namesOf = (has: (it: ProposedLimits) => boolean) =>
-    tools.flatMap((it) => (has(it) ? it.tool : [])).join(', ')
+    tools.flatMap((it) => (has(it) ? it.tool || text.imageLimits : [])).join(', ')
   const used = new Set(tools.flatMap(({ images }) => images)).size
   const tooFew = namesOf((it) => it.tooFew)
   const conflicts = namesOf((it) => it.conflicts)
@@ -185,7 +187,8 @@ function LeftOut({ limits, onShow }: { limits: Limits; onShow(image: StripImage)
   const { good, proposal, included, setIncluded } = limits
   const describe = ({ reading, low, high }: LimitOutlier) => {
     const name = reading!.name.split('.').at(-1)!
-    const value = t.valueIn(text.readings[name] ?? valueName(name, t), reading!.tool)
+    const title = text.readings[name] ?? valueName(name, t)
+    const value = reading!.tool ? t.valueIn(title, reading!.tool) : title
     return text.outlier(value, rounded(reading!.number), rounded(low), rounded(high))
   }
   const rows = good.flatMap(({ image, item }, i) => {
