@@ -10,7 +10,10 @@ const imageOf = (yaml: string) => parseRecipe(yaml)!.image
 test('proposed image limits are replaced, or widened for another view', () => {
   expect(imageOf(limits.updateImageLimits(first, darker, false))).toMatchObject(darker)
   const both = { min_mean: 39, max_mean: 150 }
-  expect(imageOf(limits.updateImageLimits(first, darker, true))).toEqual({ ...both, proposed: both })
+  expect(imageOf(limits.updateImageLimits(first, darker, true))).toEqual({
+    ...both,
+    proposed: both,
+  })
 })
 
 test('typed and taught image limits stay', () => {

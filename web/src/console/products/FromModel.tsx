@@ -45,7 +45,7 @@ function goldenSamples(judged: Judged[]): File[] {
 
 /** Adds image limits that admit the good image, if there is one, and the samples. */
 async function withImageLimits(yaml: string, good: File | undefined, judged: Judged[]) {
-  const samples = judged.flatMap(({ light }) => light?.limits ?? [])
+  const samples = judged.flatMap(({ light }) => (light ? [light.limits] : []))
   const brightest = samples.toSorted((a, b) => b.min_mean - a.min_mean)[0] ?? {}
   return samples.reduce(admit, addImageLimits(yaml, good ? await imageLimitsOf(good) : brightest))
 }

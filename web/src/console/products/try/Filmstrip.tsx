@@ -76,10 +76,9 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
         },
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
-        light: judgement?.imageStats && {
-          mean: judgement.imageStats.mean,
-          limits: response!.imageLimits,
-        },
+        light: judgement?.imageStats
+          ? { mean: judgement.imageStats.mean, limits: response!.imageLimits }
+          : undefined,
       })
       setCount((n) => n + 1)
     }
