@@ -84,7 +84,6 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
     const seal = await at(160, 88)
     await page.mouse.move(seal.x, seal.y)
     await expect(canvas(page)).toContainText(/Hue 3°\sSaturation 79 %\sBrightness 192/)
-    await page.screenshot({ path: '/tmp/colour-shots/pointer.png' }) // TEMP
     await page.mouse.click(seal.x, seal.y)
     await expect(coverage).toContainText(/2\d\.\d+ %/)
     await expect(field(page, 'Upper limit')).toHaveValue('95')
@@ -116,15 +115,15 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
 
 test('a product that only ejects is warned of until it has image limits', async ({ node }) => {
   const file = node.path('cap.yaml')
-  const statusWith = async (limits: string) => {
+  const statusWith = async (limits: string, ...base: string[]) => {
     writeFileSync(
       file,
       `{name: cap, budget: 1s, eject_only: true, image: {size: [320, 240]${limits}},
         regions: [{name: seal, tool: seal, box: [0, 0, 99, 99]}], tools: {seal: {brightness: {min: 9}}}}`,
     )
-    await node.cli(['recipes', 'apply', file, '--reason', 'a test'])
+    await node.cli(['recipes', 'apply', file, '--reason', 'a test', ...base])
     return node.cli(['status'])
   }
   expect(await statusWith('')).toMatch(/WARNING.*only ejects and has no image limit/)
-  expect(await statusWith(', min_mean: 60')).not.toContain('only ejects')
+  expect(await statusWith(', min_mean: 60', '--base', '1')).not.toContain('only ejects')
 })
