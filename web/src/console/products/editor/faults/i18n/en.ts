@@ -4,7 +4,7 @@ export const en = {
   close: 'Close this question',
   title: 'Names of the faults',
   faults: { too_low: 'If too low', too_high: 'If too high', not_found: 'If not found' },
-  example: 'Such as “Cap missing”',
+  example: 'Such as “No cap”',
   languages: {
     en: (fault: string) => `${fault}, English`,
     zh: (fault: string) => `${fault}, Chinese`,
