@@ -3,6 +3,7 @@
 package tools_test
 
 import (
+	"cmp"
 	"fmt"
 	"image"
 	"math"
@@ -13,14 +14,11 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/autolimit"
-	"github.com/assay-vision/assay/inspection/recipe"
 )
 
 // The tests in this file set up everyday jobs on real photographs as the editor does. Run them with
@@ -94,44 +92,6 @@ func proposeBottle(t *testing.T, template photo, random *rand.Rand, slipPx int) 
 		strings.Join(regions, ", "), strings.Join(tools, ",\n"))
 }
 
-func (p photo) inspect(r *inspection.Recipe) (inspection.Ruling, autolimit.Part) {
-	facts := inspection.ImageFacts{Width: p.Pixels.Width, Height: p.Pixels.Height, Mean: 100, Contrast: 100}
-	o := inspection.Observation{Completed: true, Facts: &facts, Regions: map[string]inspection.Observation{}}
-	for _, g := range r.Regions {
-		output := must(r.Tools[g.Tool].Checker.Run(&inspection.SavedCrop{Of: g, Pixels: p.Pixels}))
-		o.Regions[g.Name] = inspection.Observation{Completed: true, Output: output}
-	}
-	ruling := r.Judge(o)
-	var part autolimit.Part
-	for _, g := range ruling.Regions {
-		readings := autolimit.ReadingsOf(g.Tool, r.Tools[g.Tool].Checker, g.Values, o.Regions[g.Name].Output)
-		part.Readings = append(part.Readings, readings...)
-	}
-	return ruling, part
-}
-
-// withLimitsFrom does what the editor's button for limits does. Nobody includes an outlier.
-func withLimitsFrom(t *testing.T, text string, good []photo) string {
-	r := must(recipe.Parse("cola.yaml", []byte(text), nil))
-	checks := must(autolimit.ChecksOf(r, []byte(text)))
-	for i := range checks {
-		checks[i].Proposed = checks[i].Settings
-	}
-	parts := make([]autolimit.Part, len(good))
-	for i, p := range good {
-		_, parts[i] = p.inspect(r)
-	}
-	proposal := autolimit.Propose(checks, parts)
-	var keys map[string]any
-	if err := yaml.Unmarshal([]byte(text), &keys); err != nil {
-		t.Fatal(err)
-	}
-	for name, tool := range keys["tools"].(map[string]any) {
-		proposal.Apply(name, tool.(map[string]any)[r.Tools[name].Kind].(map[string]any))
-	}
-	return string(must(yaml.Marshal(keys)))
-}
-
 // bottleTally adds up the verdicts of several draws.
 type bottleTally struct {
 	good, stopped, bad, passed float64
@@ -144,25 +104,32 @@ func (tally *bottleTally) add(t *testing.T, text string, bottles []photo) {
 		"BottleUnderfilled": {"level-low", "level-none"},
 		"BottleOverfilled":  {"level-high", "level-none"},
 	}
-	r := must(recipe.Parse("cola.yaml", []byte(text), nil))
+	r := parsed(text)
 	for _, p := range bottles {
-		got, _ := p.inspect(r)
+		_, got := p.Inspect(t, r)
 		has := func(code string) bool {
 			return slices.ContainsFunc(got.Defects, func(d inspection.Defect) bool { return d.Code == code })
 		}
 		if want := named[p.folder]; want != nil && (got.Verdict != inspection.Fail || !slices.ContainsFunc(want, has)) {
 			t.Errorf("%s: got %v (%s), want FAIL with one of %v", p.name, got.Verdict, got.Detail, want)
 		}
-		if p.folder != "Normal" {
-			if tally.bad++; got.Verdict == inspection.Pass {
-				tally.passed++
-				tally.mistakes[p.name]++
-			}
-		} else if tally.good++; got.Verdict != inspection.Pass {
-			tally.stopped++
-			for _, d := range got.Defects {
-				tally.mistakes[d.Code]++
-			}
+		tally.count(p, got)
+	}
+}
+
+func (tally *bottleTally) count(p photo, got inspection.Ruling) {
+	if tally.mistakes == nil {
+		tally.mistakes = map[string]int{}
+	}
+	if p.folder != "Normal" {
+		if tally.bad++; got.Verdict == inspection.Pass {
+			tally.passed++
+			tally.mistakes[p.name]++
+		}
+	} else if tally.good++; got.Verdict != inspection.Pass {
+		tally.stopped++
+		for _, d := range got.Defects {
+			tally.mistakes[cmp.Or(d.Code, d.Class)]++
 		}
 	}
 }
@@ -181,8 +148,7 @@ func TestEverydayBottles(t *testing.T) {
 	bad := colourPhotos(t, "photos/cola/[BL]*/*", 81)
 	for _, slipPx := range []int{0, 5} {
 		t.Run(fmt.Sprintf("boxes off by up to %d px", slipPx), func(t *testing.T) {
-			first := bottleTally{mistakes: map[string]int{}}
-			final := bottleTally{mistakes: map[string]int{}}
+			var first, final bottleTally
 			random := rand.New(rand.NewPCG(1, 1))
 			for draw := range draws {
 				random.Shuffle(len(good), func(i, k int) { good[i], good[k] = good[k], good[i] })
@@ -191,7 +157,8 @@ func TestEverydayBottles(t *testing.T) {
 					t.Log(text)
 				}
 				first.add(t, text, slices.Concat(good[1:], bad))
-				final.add(t, withLimitsFrom(t, text, good[:taught]), slices.Concat(good[taught:], bad))
+				text, _ = tooltest.FitRecipe(t, text, framesOf(good[:taught]), nil)
+				final.add(t, text, slices.Concat(good[taught:], bad))
 			}
 			first.report(t, "the first try, from one bottle")
 			if stopped, passed := final.report(t, "limits from ten (bars 6 and 2)"); stopped > 6 || passed > 2 {

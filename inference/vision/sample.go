@@ -1,6 +1,9 @@
 package vision
 
-import "image"
+import (
+	"image"
+	"math"
+)
 
 // FromGray returns a raster with the pixels of a grey image. Both share their memory, unless the image has padding
 // between its rows.
@@ -67,4 +70,30 @@ func Bilinear(values []float32, w, h int, x, y float32) float32 {
 	a := upper[left] + across*(upper[right]-upper[left])
 	b := lower[left] + across*(lower[right]-lower[left])
 	return a + (y-float32(top))*(b-a)
+}
+
+// MixedProfile is like Profile, but samples the sum of red, green and blue with the given weights.
+func (r *Raster) MixedProfile(out []float64, from, step complex128, weights [3]float64) {
+	if r.Channels == 1 {
+		r.Profile(out, from, step, weights[0]+weights[1]+weights[2])
+		return
+	}
+	if !r.RGB {
+		weights[0], weights[2] = weights[2], weights[0]
+	}
+	mixed := func(x, y int) float64 {
+		p := r.Pix[3*(min(max(y, 0), r.H-1)*r.W+min(max(x, 0), r.W-1)):][:3]
+		return weights[0]*float64(p[0]) + weights[1]*float64(p[1]) + weights[2]*float64(p[2])
+	}
+	for i := range out {
+		x := real(from) + float64(i)*real(step) - 0.5
+		y := imag(from) + float64(i)*imag(step) - 0.5
+		left := math.Floor(x)
+		top := math.Floor(y)
+		column := int(left)
+		row := int(top)
+		upper := (left+1-x)*mixed(column, row) + (x-left)*mixed(column+1, row)
+		lower := (left+1-x)*mixed(column, row+1) + (x-left)*mixed(column+1, row+1)
+		out[i] = upper + (y-top)*(lower-upper)
+	}
 }

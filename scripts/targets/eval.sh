@@ -50,7 +50,8 @@ choice_tools() { # Real parts, dot grids and prints, through a node
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
     go_acceptance -p 1 \
     -run '^(TestToolBars|TestProposalsOnPhotographs|TestEveryday.*|TestPrintOn.*|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
-    ./inference/tools ./inference/tools/{gauge,text} ./internal/quality/study ./internal/report/spc ./test/acceptance
+    ./inference/tools ./inference/tools/{gauge,text} ./internal/quality/study ./internal/report/spc ./test/acceptance \
+    ./test/e2e/teach
 }
 
 choose SUITE "$1"

@@ -58,7 +58,7 @@ func (c candidate) insideShades() (seen, allowed greyRange) {
 		glareShare = 0.15
 	)
 	room := func(level float64) float64 {
-		return max(lightMargin*level+noiseMargin, glareShare*c.quantile(0.5, contrastOf))
+		return max(lightMargin*c.channel.litPart(level)+noiseMargin, glareShare*c.quantile(0.5, contrastOf))
 	}
 	darkest := c.quantile(ignored, shadeBehind)
 	brightest := c.quantile(1-ignored, shadeBehind)

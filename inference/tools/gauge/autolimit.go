@@ -83,11 +83,10 @@ func (g *checker) SetupReadings(output any) (all []autolimit.Reading) {
 		if g.hasBoxes() {
 			prefix = pairKeys[i] + "."
 		}
-		found := candidate{feature: f, picks: c.agreeing}
-		seen, allowed := found.startShades(g.measure)
-		addShades(prefix+greyKeys[0], seen, allowed)
-		seen, allowed = found.insideShades()
-		addShades(prefix+greyKeys[1], seen, allowed)
+		seen, allowed := candidate{feature: f, picks: c.agreeing}.bothShades()
+		for side, key := range greyKeys {
+			addShades(prefix+key, seen[side], allowed[side])
+		}
 	}
 	if m.first != nil && g.maxDeviation > 0 {
 		room := m.proposedDeviationPx() - m.deviation

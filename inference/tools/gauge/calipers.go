@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/cmplx"
 
+	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -26,6 +27,10 @@ func (g *checker) run(crop inspection.Crop) (measurement, error) {
 	}
 	if frame, _ := crop.Frame(); noise.Fills(frame) {
 		m.refusal = refusef(noise.Refusal.Code, "%s", noise.Refusal.Text)
+		return m, nil
+	}
+	if g.needsColour() && blank.LacksColour(crop) {
+		m.refusal = refusef(blank.NoColour.Code, "%s", blank.NoColour.Text)
 		return m, nil
 	}
 	var edges []*edge

@@ -91,7 +91,8 @@ var errNoEdge = errors.New("the calipers agree on no edge: move the region so th
 	"or move the ring so that the circle lies between its two borders")
 
 // Propose suggests the settings with which the calipers find the good part's edge most clearly, and limits around the
-// reading. A gauge that has a min_contrast keeps its direction, polarity and pick, as long as these find an edge.
+// reading. A gauge that has a min_contrast keeps its direction, channel, polarity and pick, as long as these find an
+// edge. The proposal then leaves those keys out, so that a person's choice does not become marked as proposed.
 func (g *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	tried := *g
 	var err error
@@ -109,7 +110,7 @@ func (g *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 	for i, f := range g.features {
 		if g.isWidth() && i > 0 {
 			tried.features[i] = tried.features[0].reversed()
-		} else if tried.features[i], err = g.tune(ctx, f, &tool, good.Of); err != nil {
+		} else if tried.features[i], err = g.tune(ctx, f, &tool, good); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +127,31 @@ func (g *checker) Propose(ctx context.Context, good inspection.GoodPart) (inspec
 		return nil, err
 	}
 	tried.features, m = tried.askWhichEdge(good, m, g.limits.middle() == 0)
-	return tried.proposalFor(good, m)
+	p, err := tried.proposalFor(good, m)
+	if err == nil {
+		g.dropKeptChoices(p)
+	}
+	return p, err
+}
+
+// dropKeptChoices removes the channel, the polarity and the pick from a proposal, where a gauge that is already set up
+// has the same value.
+func (g *checker) dropKeptChoices(p inspection.Proposal) {
+	for i, f := range g.features {
+		own := p
+		if g.hasBoxes() {
+			own, _ = p[pairKeys[i]].(inspection.Proposal)
+		}
+		ofCalipers, _ := own["caliper"].(inspection.Proposal)
+		kept := inspection.Proposal{"channel": string(f.channel), "object": f.objectName(), "pick": f.pick}
+		for key, value := range kept {
+			for _, settings := range []inspection.Proposal{own, ofCalipers} {
+				if f.minContrast > 0 && settings[key] == value {
+					delete(settings, key)
+				}
+			}
+		}
+	}
 }
 
 func (g *checker) proposalFor(good inspection.GoodPart, m measurement) (inspection.Proposal, error) {
@@ -175,6 +200,7 @@ func (g *checker) proposalFor(good inspection.GoodPart, m measurement) (inspecti
 // caliperProposal returns the settings of f as recipe keys. ofCalipers is the mapping `caliper` within p.
 func (f feature) caliperProposal() (p, ofCalipers inspection.Proposal) {
 	ofCalipers = inspection.Proposal{
+		"channel":       string(f.channel),
 		"pick":          f.pick,
 		"min_contrast":  f.minContrast,
 		"min_agreement": f.minAgreement,
@@ -215,37 +241,33 @@ func (c candidate) quantile(q float64, of func(edgePoint) float64) float64 {
 
 func contrastOf(v edgePoint) float64 { return v.contrast }
 
-// tune tries the directions and filters for one feature, and returns the feature with the best settings.
-func (g *checker) tune(ctx context.Context, f feature, tool *scanner, region inspection.Region) (feature, error) {
-	turns := []point{1}
-	switch {
-	case f.arcDeg > 0:
-	case g.isWidth():
-		turns = []point{1, -1i}
-	default:
-		turns = []point{1, -1i, -1, 1i}
-	}
+// tune tries the directions, channels and filters for one feature, and returns the feature with the best settings.
+func (g *checker) tune(ctx context.Context, f feature, tool *scanner, good inspection.GoodPart) (feature, error) {
 	var best candidate
 	refusal := errNoEdge
-	for i, turn := range turns {
+	usable := g.channelsFor(good)
+	for _, turn := range g.turnsFor(f) {
 		turned := f
 		turned.direction *= turn
 		turned.grey = [2]greyRange{}
-		rakes, err := g.rakesOf(turned, tool, region)
-		if err != nil {
-			refusal = err
-			continue
-		}
-		for _, turned.smoothingPx = range []float64{defaultSmoothingPx, 3, 6} {
-			if err := ctx.Err(); err != nil {
-				return f, err
+		isBackwards := turn == -1 || turn == 1i
+		for _, turned.channel = range usable {
+			rakes, err := g.rakesOf(turned, tool, good.Of)
+			if err != nil {
+				refusal = err
+				continue
 			}
-			for side, r := range rakes {
-				rakes[side] = r.smoothed(turned.smoothingPx)
-			}
-			for _, c := range turned.candidates(tool, rakes) {
-				if c.score *= c.preference(f, i >= 2); c.score > best.score {
-					best = c
+			for _, turned.smoothingPx = range []float64{defaultSmoothingPx, 3, 6} {
+				if err := ctx.Err(); err != nil {
+					return f, err
+				}
+				for side, r := range rakes {
+					rakes[side] = r.smoothed(turned.smoothingPx)
+				}
+				for _, c := range turned.candidates(tool, rakes, thresholdsFor) {
+					if c.score *= g.suitability(c) * c.preference(f, isBackwards); c.score > best.score {
+						best = c
+					}
 				}
 			}
 		}
@@ -256,11 +278,25 @@ func (g *checker) tune(ctx context.Context, f feature, tool *scanner, region ins
 	return g.withShades(best, f), nil
 }
 
+// turnsFor returns the rotations of the scan that a proposal tries. A position keeps its axis, because a level and a
+// side edge are separate choices, and a narrow box across a level often contains an upright reflection.
+func (g *checker) turnsFor(f feature) []point {
+	switch {
+	case f.arcDeg > 0:
+		return []point{1}
+	case g.isWidth():
+		return []point{1, -1i}
+	case g.measure == position:
+		return []point{1, -1}
+	}
+	return []point{1, -1i, -1, 1i}
+}
+
 // withShades completes the chosen candidate with its grey levels and its required agreement.
 func (g *checker) withShades(best candidate, current feature) feature {
-	_, best.grey[0] = best.startShades(g.measure)
-	if g.maxDeviation > 0 || current.grey[1].isStated() {
-		_, best.grey[1] = best.insideShades()
+	_, best.grey = best.bothShades()
+	if g.maxDeviation == 0 && !current.isLevel && !current.grey[1].isStated() {
+		best.grey[1] = greyRange{}
 	}
 	// Unless a person has raised it, the required agreement is 70 % of the template's, rounded down to tens. That
 	// leaves room for dirt and reflections on other parts.
@@ -293,11 +329,14 @@ func (f feature) preference(current feature, isBackwards bool) float64 {
 	}{
 		{isBackwards, 0.8},
 		{f.anyPolarity, 0.6},
+		// A colour image takes longer to decode, and the colour of the light may change.
+		{f.channel.isColour(), 0.8},
 		// Behind the first edge of a level or a label, other parts may have stronger reflections or print.
 		{f.pick == pickFirst && f.arcDeg == 0, 1.25},
 		// Nothing checks the shade in which a caliper ends, so only a person may choose the last edge.
 		{f.pick == pickLast && current.pick != pickLast, 0},
-		{isSetUp && f.direction == current.direction, 1e6},
+		{isSetUp && f.direction == current.direction, 1e8},
+		{isSetUp && f.channel == current.channel, 1e6},
 		{isSetUp && f.objectName() == current.objectName(), 1e4},
 		{isSetUp && f.pick == cmp.Or(current.pick, pickFirst), 1e2},
 	} {
@@ -308,24 +347,53 @@ func (f feature) preference(current feature, isBackwards bool) float64 {
 	return weight
 }
 
-// candidates tries each polarity and pick, with thresholds that are fractions of the strongest edge's contrast.
-func (f feature) candidates(tool *scanner, rakes []rake) (all []candidate) {
+// strongestContrast returns the contrast of the strongest edge of f's polarity in a typical caliper. For a width, it is
+// that of the weaker side.
+func (f feature) strongestContrast(rakes []rake) float64 {
+	f.pick = pickStrongest
+	f.minContrast = leastContrast
+	strongest := math.Inf(1)
+	for _, r := range rakes {
+		var contrasts []float64
+		for i := range r.calipers {
+			contrasts = append(contrasts, f.pickFrom(&r.calipers[i]).contrast)
+		}
+		strongest = min(strongest, vision.Median(contrasts))
+	}
+	return strongest
+}
+
+// thresholdsFor returns the thresholds that are worth trying, which are fractions of the strongest edge's contrast.
+func thresholdsFor(strongest float64) (all []float64) {
 	const leastProposed = 3
+	for _, share := range []float64{0.45, 0.3, 0.6, 0.2} {
+		if threshold := max(math.Round(share*strongest), leastProposed); !slices.Contains(all, threshold) {
+			all = append(all, threshold)
+		}
+	}
+	return all
+}
+
+// candidates tries each polarity and pick, with the thresholds that the last argument returns.
+func (f feature) candidates(
+	tool *scanner,
+	rakes []rake,
+	thresholds func(strongest float64) []float64,
+) (all []candidate) {
+	const leastColourContrast = 6 // A weaker edge in a colour channel may be a fringe of a grey edge.
 	for _, object := range []string{"dark", "bright", anyObject} {
 		f.setObject(object)
-		f.pick = pickStrongest
-		f.minContrast = leastContrast
-		strongest := math.Inf(1)
-		for _, r := range rakes {
-			var contrasts []float64
-			for i := range r.calipers {
-				contrasts = append(contrasts, f.pickFrom(&r.calipers[i]).contrast)
-			}
-			strongest = min(strongest, vision.Median(contrasts))
+		strongest := f.strongestContrast(rakes)
+		if f.channel.isColour() && strongest < leastColourContrast {
+			continue
+		}
+		tried := thresholds(strongest)
+		// A much stronger edge near an end of the box must not hide the level in its middle.
+		if middle := f.middleContrast(rakes[0]); f.isLevel && middle > 0 && middle < strongest/2 {
+			tried = append(tried, thresholds(middle)[0])
 		}
 		for _, f.pick = range []string{pickStrongest, pickFirst, pickLast} {
-			for _, share := range []float64{0.45, 0.3, 0.6, 0.2} {
-				f.minContrast = max(math.Round(share*strongest), leastProposed)
+			for _, f.minContrast = range tried {
 				all = append(all, f.try(tool, rakes))
 			}
 		}
@@ -346,8 +414,7 @@ func (f feature) try(tool *scanner, rakes []rake) candidate {
 		}
 		c.picks = append(c.picks, side.agreeing...)
 		calipers += float64(len(r.calipers))
-		depthOf := func(v edgePoint) float64 { return (v.offset + 1) / float64(len(v.by.grey)) }
-		depths += candidate{picks: side.agreeing}.quantile(0.5, depthOf)
+		depths += candidate{picks: side.agreeing}.depth()
 		f = f.reversed()
 	}
 	var unambiguous, plain float64
@@ -396,31 +463,4 @@ func (f feature) isClear(v edgePoint) bool {
 		return (k.offset < v.offset) == (f.pick == pickFirst) && contrastReserve*k.contrast > f.minContrast
 	}
 	return v.contrast >= contrastReserve*f.minContrast && !slices.ContainsFunc(v.by.peaks, isRival)
-}
-
-// startShades returns the grey levels in which the calipers begin, and a generous range around those levels. For a
-// level, the range leaves out the shade behind the edge where it can, because the calipers begin in that shade if a
-// bottle is overfilled.
-func (c candidate) startShades(measure string) (seen, allowed greyRange) {
-	const lightMargin, leastLightMargin, noiseMargin = 0.35, 0.1, 10
-	isLevel := measure == position || measure == distance && c.arcDeg == 0
-	start := func(v edgePoint) float64 { return v.by.startShade() }
-	ignored := 0.15 // This share of the calipers may begin in a reflection or a shadow.
-	if c.isContour && !c.isTraced {
-		ignored = 0
-	}
-	darkest := c.quantile(ignored, start)
-	brightest := c.quantile(1-ignored, start)
-	leastMargin := c.quantile(0.5, contrastOf) / 2
-	low := darkest - max(lightMargin*darkest+noiseMargin, leastMargin)
-	high := brightest + max(lightMargin*brightest+noiseMargin, leastMargin)
-	behind := c.quantile(0.5, shadeBehind)
-	if isLevel && behind < (1-leastLightMargin)*darkest {
-		low = max(low, min(mix(darkest, behind, 0.7), (1-leastLightMargin)*darkest))
-	}
-	if isLevel && behind > (1+leastLightMargin)*brightest {
-		high = min(high, max(mix(brightest, behind, 0.7), (1+leastLightMargin)*brightest))
-	}
-	seen = greyRange{math.Floor(darkest), min(math.Floor(brightest)+1, math.MaxUint8)}
-	return seen, greyRange{max(math.Floor(low), 0), min(math.Ceil(high), math.MaxUint8)}
 }

@@ -106,7 +106,7 @@ func (f feature) project(tool *scanner, s scan, lines int, buffer []float64) []f
 	tool.row = slices.Grow(tool.row[:0], n)[:n]
 	for i := range lines {
 		l := f.beside(s, float64(i)-float64(lines-1)/2)
-		tool.frame.Profile(tool.row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
+		f.channel.profile(&tool.frame, tool.row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
 		for k, grey := range tool.row {
 			mean[k] += grey
 		}
@@ -227,7 +227,7 @@ func (f feature) findConsensus(tool *scanner, r rake) consensus {
 		case !f.grey[0].admits(math.Round(p.startShade())):
 			c.wrongShade[0]++
 		case v.contrast == 0:
-		case !f.grey[1].admits(math.Round(shadeBehind(v))):
+		case f.grey[1].isStated() && !f.grey[1].admits(math.Round(f.insideShade(v))):
 			c.wrongShade[1]++
 		default:
 			v.found = p.at(p.from + v.offset)

@@ -7,6 +7,11 @@ import (
 )
 
 type caliperKeys struct {
+	// What the calipers see of each pixel. In `yellow_blue`, yellow is bright and blue is dark. In `red_green`, red is
+	// bright and green is dark. All greys have the level 128 in both, so that a white reflection is no edge. `object`,
+	// `min_contrast`, `grey_outside` and `grey_inside` refer to this channel. With a colour channel, a grey frame is
+	// UNDETERMINED. Values: `grey`, `yellow_blue`, `red_green`. Default: `grey`.
+	Channel string `yaml:"channel"`
 	// Which edge each caliper takes, of those that have the polarity of `object` and reach `min_contrast`. A circle is
 	// scanned from the outside in, and a width from both sides. Values: `first`, `last`, `strongest`. Default: `first`.
 	Pick string `yaml:"pick"`
@@ -55,8 +60,9 @@ const (
 	fewestCalipers     = 6
 )
 
-// search contains the caliperKeys of one feature. A field is zero if the recipe lacks its key.
+// search contains the caliperKeys of one feature. Except for channel, a field is zero if the recipe lacks its key.
 type search struct {
+	channel                                                 channel
 	pick                                                    string
 	minContrast, minAgreement, ring, smoothingPx, outlierPx float64
 	count                                                   int
@@ -76,10 +82,11 @@ func (g *checker) parseCalipers(s recipe.Settings) {
 	} else if len(g.masters)+len(g.unmeasured) > 0 {
 		common.Require("datum", "write the region's lower left corner as [x, y], from which the masters were measured")
 	}
-	shared := parseSearch(common, search{})
+	shared := parseSearch(common, search{channel: greyChannel})
 	for i := range g.features {
 		g.features[i].search = shared
 		g.features[i].isTraced = g.maxDeviation > 0 || g.twoPointPx > 0 || g.thread != nil
+		g.features[i].isLevel = g.measure == position || g.measure == distance && g.features[i].arcDeg == 0
 	}
 	if !g.hasBoxes() {
 		requireStartShade(s)
@@ -103,7 +110,9 @@ func parseSearch(s recipe.Settings, inherited search) search {
 	if s.Has("ring") {
 		inherited.ring = s.Number("ring", 0, 0.98)
 	}
+	named := s.Choice("channel", string(greyChannel), string(yellowBlue), string(redGreen))
 	return search{
+		channel:      cmp.Or(channel(named), inherited.channel),
 		pick:         cmp.Or(s.Choice("pick", pickFirst, pickLast, pickStrongest), inherited.pick),
 		minContrast:  cmp.Or(s.Number("min_contrast", leastContrast, 250), inherited.minContrast),
 		minAgreement: cmp.Or(s.Number("min_agreement", 30, 100), inherited.minAgreement),

@@ -44,7 +44,7 @@ func TestSweepsOfProposedCalipers(t *testing.T) {
 		want          float64
 		sized         func(off float64) part
 	}{
-		{position, onGround, 60, func(off float64) part { return liquid(2 * off) }},
+		{position, onGround + ", direction_deg: 90", 60, func(off float64) part { return liquid(2 * off) }},
 		{edgeAngle, onGround, 0, slope},
 		{diameter, onGround, 80, func(off float64) part { return round(40 + off/2) }},
 		{centreX, onGround, 64, func(off float64) part {

@@ -18,6 +18,9 @@ type feature struct {
 	arcDeg    float64 // arcDeg is how much of a circle is measured, in degrees. It is 0 for a straight edge.
 	isContour bool    // isContour is true if the edge may have any shape, like the side of a screw thread.
 	isTraced  bool    // isTraced is true if the recipe has a key that needs every point of the edge. See trace.go.
+	// isLevel is true if the edge separates two areas that must not be mistaken for each other, such as the air and the
+	// liquid in a bottle. That holds for a position, and for a straight edge of a distance.
+	isLevel bool
 	// grey contains the grey levels in which a caliper must begin, and those that it must see behind the edge.
 	grey [2]greyRange
 

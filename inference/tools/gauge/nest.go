@@ -86,7 +86,7 @@ func (g *checker) edgeReadings(good inspection.GoodPart, m measurement) (all []e
 	current := g.features[0]
 	unshaded := current
 	unshaded.grey = [2]greyRange{}
-	candidates := unshaded.candidates(&tool, rakes)
+	candidates := unshaded.candidates(&tool, rakes, thresholdsFor)
 	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.score, a.score) })
 	var offsets []float64
 	for _, c := range candidates {

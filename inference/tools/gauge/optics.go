@@ -154,6 +154,9 @@ func (g *checker) withGrey(k inspection.Constants) inspection.Constants {
 			}
 			k.OnlyScale = false
 			k.Values += fmt.Sprintf(", %s %g to %g", greyKeys[side], grey.low, grey.high)
+			if f.channel.isColour() {
+				k.Values += " in " + string(f.channel)
+			}
 		}
 		if g.isWidth() { // Both sides of a width have the same keys.
 			break

@@ -69,8 +69,9 @@ type gaugeKeys struct {
 	// 1 to 100. Default: any.
 	Edges int `yaml:"edges"`
 	// The grey level that each caliper must see just behind its edge, or else that caliper finds no edge. For example,
-	// it fails a bore that is closed by a skin of flash. Leave a margin for the light. Values: `[low, high]`, 0 to 255.
-	// Default: any.
+	// it fails a bore that is closed by a skin of flash. For a `position`, or a straight edge of a `distance` without
+	// `max_deviation`, it is the median over 12 px, so that a bottle's rib does not pass for the liquid. Leave a margin
+	// for the light. Values: `[low, high]`, 0 to 255. Default: any.
 	GreyInside []float64 `yaml:"grey_inside"`
 	// The grey level in which each caliper must begin, or else that caliper finds no edge. Values: `[low, high]`, 0 to
 	// 255. Required without `from`.
@@ -222,7 +223,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	g.parseTwoPoint(s)
 	g.parseThread(s)
 	g.parseCalipers(s)
-	return inspection.Tool{Checker: g}
+	return inspection.Tool{Checker: g, Colour: g.needsColour()}
 }
 
 func (g *checker) parseMasters(s recipe.Settings) {

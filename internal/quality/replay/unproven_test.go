@@ -46,14 +46,16 @@ func onlyAnIndependentDefectProves(t *testing.T, p *plant) {
 
 func TestEscapeRateCountsOnlyIndependentUnlearnedDefects(t *testing.T) {
 	var sum tally
-	for _, im := range []ReplayImage{{}, {Independent: true}, {Independent: true, Learned: true}} {
+	for _, im := range []ReplayImage{
+		{}, {Independent: true}, {Independent: true, Learned: true}, {Independent: true, Fitted: true},
+	} {
 		im.State = ImageSame
 		im.Truth = inspection.TruthDefective
 		im.Draft = &inspection.Judgement{Verdict: inspection.Pass}
 		sum.add(im)
 	}
-	if got := sum.report().All.Draft; got.Escapes != stats.RateOf(1, 1) || got.Missed != 3 {
-		t.Errorf("got %+v, want one defect in the rate, and three for the gate", got)
+	if got := sum.report().All.Draft; got.Escapes != stats.RateOf(1, 1) || got.Missed != 4 || sum.Fitted != 1 {
+		t.Errorf("got %+v, want one defect in the rate, and four for the gate", got)
 	}
 }
 
