@@ -3,7 +3,6 @@ package teach
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -63,22 +62,6 @@ func (c Choice) PartsPerSecond() float64 {
 		return 0
 	}
 	return 1 / c.PartTime.Seconds()
-}
-
-// Note tells the user why training fell back to grade "standard", and how to get the more accurate grade "fine". It
-// returns "" if there was no fallback.
-func (c Choice) Note() string {
-	const cost = "On some products, standard misses twice as many defects or more."
-	switch c.Fallback {
-	case NoBackbone:
-		return "The model has grade standard, because the backbone of grade fine is missing.\n" + cost + "\n" + FineHint
-	case TooSlow:
-		need := c.Candidates[0].PartTime.Round(time.Millisecond)
-		return fmt.Sprintf("The model has grade standard, because fine takes %s for a part: over half of the cycle.\n"+
-			"%s\nTo get fine, state a cycle time above %s. If the node is faster than this machine, state the grade.",
-			need, cost, 2*need)
-	}
-	return ""
 }
 
 // setting is a model type (grade) together with the side length of the model's input, in pixels.

@@ -7,7 +7,6 @@ import { cutOffOptions, field, marks, panel, placeOf, tryFiles } from './support
 import { expect, test } from './support/fixtures.ts'
 import { openTab, saveAndRelease, saveDraft } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
-import { Program } from './support/program.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { filesIn } from './support/teaching.ts'
 
@@ -35,15 +34,7 @@ test.use({
     async prepare(node) {
       await node.cli(['render', '--covers', 'covers'])
       for (const file of goodCovers(node)) cpSync(file, node.path('few', file.slice(-7)))
-      const teach = [
-        'teach',
-        '--name=cover',
-        '--size=128',
-        '--align=none',
-        '--recipes=recipes',
-        'few',
-      ]
-      await new Program('assayd', teach, node.dir).output()
+      await node.addTaughtFiles('cover', ['--name=cover', '--size=128', '--align=none', 'few'])
       cpSync(goodCovers(node)[0], node.path('recipes/lid-template/part.jpg'))
       writeFileSync(node.path('recipes/lid.yaml'), lid)
     },
@@ -324,14 +315,14 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await unfold(page)
     await review.button('Box 1').click()
     await canvas(page).press('Shift+ArrowRight')
-    await page.getByLabel('Box 2: Which edge').selectOption('inner')
+    await page.getByRole('group', { name: 'Box 2' }).getByLabel('Which edge').selectOption('last')
     await page.getByLabel('Side of a good part').selectOption('behind')
     await expect(bar(page, 'Distance')).toContainText('Distance -')
     expect(await cutOffOptions(page)).toEqual([])
     await auditConsole(review, 'product-distance', { quick: true })
     const text = await openYaml(review)
     await text.press('Control+End') // only the lines near the visible ones are rendered
-    await expect(text).toContainText(/box: \[37[789], .*edge: inner.*side: behind/s)
+    await expect(text).toContainText(/box: \[37[789], .*pick: last.*side: behind/s)
     await review.button('Undo').click()
   })
 

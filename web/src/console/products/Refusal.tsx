@@ -29,7 +29,8 @@ export function Refusal({
   const { user } = useShownSet()
   const mistakes = useDraftMistakes({ recipe, draft: gateError.draft, isActive: true, user })
   const objections = check.value?.objections ?? []
-  const why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
+  let why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
+  if (objections.some((it) => it.cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING')) why = ''
   return (
     <div role="alert">
       <p className="error">
