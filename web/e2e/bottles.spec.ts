@@ -53,7 +53,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
     await review.drag(await placeOf(page, size, 135, 5), await placeOf(page, size, 220, 45))
     await name('cap', { 'too low': 'Cap missing' })
-    await addCheck(review, /^A level or an edge/, size, [160, 90, 195, 172])
+    await addCheck(review, /^A level/, size, [160, 90, 195, 172])
     await name('level', {
       'too low': 'Underfilled',
       'too high': 'Overfilled',
@@ -62,7 +62,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await review.screenshot('bottles-level')
     await addCheck(review, /^Area of a colour/, size, [125, 190, 230, 275])
     await name('label', { 'too low': 'Label missing' })
-    await addCheck(review, /^A level or an edge/, size, [135, 160, 220, 200])
+    await addCheck(review, /^A level/, size, [135, 160, 220, 200])
     await page.getByLabel('What to measure').selectOption('edge_angle')
     await expect(bar(page, 'Edge angle')).toBeVisible()
     await name('angle', {

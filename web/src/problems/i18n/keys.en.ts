@@ -131,6 +131,7 @@ export const keys = byValue({
   crests: 'number of crests',
   edges: 'number of edges',
   caliper: 'calipers',
+  channel: 'channel',
   pick: 'edge taken',
   min_agreement: 'calipers that must agree',
   ring: 'inner radius of the ring',

@@ -130,6 +130,7 @@ export const keys: typeof en = {
   crests: '牙数',
   edges: '边缘数量',
   caliper: '卡尺',
+  channel: '通道',
   pick: '选取的边缘',
   min_agreement: '卡尺一致率下限',
   ring: '圆环内半径',

@@ -6,6 +6,7 @@ import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
+import { unmark } from '../../proposal.ts'
 import { boundsOf, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
@@ -64,7 +65,7 @@ export function CaliperSettings(props: ToolFormProps) {
       ) : (
         <>
           {!isPair && <Search {...props} feature={gauge} />}
-          <Profile result={result} />
+          <Profile result={result} gauge={settings} />
           <GaugeLimits gauge={gauge}>{!isPair && <Threshold feature={gauge} />}</GaugeLimits>
         </>
       )}
@@ -97,14 +98,20 @@ function Threshold({ feature }: { feature: Path }) {
   return <NumberSetting label={threshold} path={path} placeholder="20" required />
 }
 
+/** The edit for a person's choice, which the labelled images must not change. */
+const chosen = (path: Path, value: unknown) => (yaml: string) =>
+  unmark(setValue(yaml, path, value), path)
+
 /** Where the calipers of one feature scan, and which edge they take. */
 function Search({ feature, follow }: ToolFormProps & { feature: Path }) {
   const text = useTexts(texts)
   const { recipe } = useEditing()
+  const channel = textAt(recipe, [...feature, 'caliper', 'channel'])
+  const polarities = { ...text.polarities, ...text.colourPolarities[channel] }
   const choice = (keys: Path, titles: object, parse: (option: string) => unknown = String) => ({
     path: [...feature, ...keys],
     options: Object.entries(titles),
-    onChosen: (it: string) => follow((yaml) => setValue(yaml, [...feature, ...keys], parse(it))),
+    onChosen: (it: string) => follow(chosen([...feature, ...keys], parse(it))),
   })
   return (
     <div className="triple caliper-search">
@@ -123,7 +130,7 @@ function Search({ feature, follow }: ToolFormProps & { feature: Path }) {
           {...choice(['direction_deg'], text.scans, Number)}
         />
       )}
-      <ChoiceSetting label={text.polarity} {...choice(['object'], text.polarities)} />
+      <ChoiceSetting label={text.polarity} {...choice(['object'], polarities)} />
       <ChoiceSetting
         label={text.edge}
         fallback="first"
@@ -148,21 +155,21 @@ export function AdvancedCalipers(props: ToolFormProps) {
       <LimitsChoice gauge={gauge} />
       {['diameter', 'width'].includes(measure) && <TwoPoint path={[...gauge, 'two_point_px']} />}
       <SideChoice {...props} />
-      {isInspecting && <Profile result={props.result} />}
+      {isInspecting && <Profile result={props.result} gauge={settings} />}
       {ofPair.includes(measure) ? (
         features.map((key, i) => (
           <fieldset key={key}>
             <legend>{text.box(i + 1)}</legend>
             <Search {...props} feature={[...gauge, key]} />
             <Threshold feature={[...gauge, key]} />
-            <Tuning feature={[...gauge, key]} />
+            <Tuning {...props} feature={[...gauge, key]} />
           </fieldset>
         ))
       ) : (
         <>
           {isInspecting && <Search {...props} feature={gauge} />}
           {isInspecting && <Threshold feature={gauge} />}
-          <Tuning feature={gauge} />
+          <Tuning {...props} feature={gauge} />
         </>
       )}
       <NumberSetting label={text.edgeCount} hint={text.edgeCountHint} path={[...gauge, 'edges']} />
@@ -207,7 +214,7 @@ function TwoPoint({ path }: { path: Path }) {
   )
 }
 
-function Tuning({ feature }: { feature: Path }) {
+function Tuning({ feature, follow }: ToolFormProps & { feature: Path }) {
   const text = useTexts(texts)
   const { recipe } = useEditing()
   const optional = (key: string) => ({
@@ -215,29 +222,40 @@ function Tuning({ feature }: { feature: Path }) {
     keep: feature.length + 1,
     placeholder: text.automatic,
   })
+  const channel = [...feature, 'caliper', 'channel']
   return (
-    <div className="pair">
-      {text.startShade.map((label, end) => (
-        <NumberSetting
-          key={label}
-          label={label}
-          path={[...feature, 'grey_outside', end]}
-          required
-        />
-      ))}
-      <InsideShade feature={feature} />
-      <NumberSetting label={text.minAgreement} {...optional('min_agreement')} />
-      <NumberSetting label={text.outlier} {...optional('outlier_px')} step={0.5} />
-      <NumberSetting label={text.caliperCount} {...optional('count')} />
-      <NumberSetting label={text.smoothing} {...optional('smoothing_px')} step={0.5} />
-      {!isRound(valueAt(recipe, feature) as Recipe) && (
-        <NumberSetting
-          label={text.direction}
-          hint={text.directionHint}
-          path={[...feature, 'direction_deg']}
-          placeholder="0"
-        />
-      )}
-    </div>
+    <>
+      <ChoiceSetting
+        label={text.channel}
+        hint={text.channelHint}
+        path={channel}
+        fallback="grey"
+        options={Object.entries(text.channels)}
+        onChosen={(it) => follow(chosen(channel, it))}
+      />
+      <div className="pair">
+        {text.startShade.map((label, end) => (
+          <NumberSetting
+            key={label}
+            label={label}
+            path={[...feature, 'grey_outside', end]}
+            required
+          />
+        ))}
+        <InsideShade feature={feature} />
+        <NumberSetting label={text.minAgreement} {...optional('min_agreement')} />
+        <NumberSetting label={text.outlier} {...optional('outlier_px')} step={0.5} />
+        <NumberSetting label={text.caliperCount} {...optional('count')} />
+        <NumberSetting label={text.smoothing} {...optional('smoothing_px')} step={0.5} />
+        {!isRound(valueAt(recipe, feature) as Recipe) && (
+          <NumberSetting
+            label={text.direction}
+            hint={text.directionHint}
+            path={[...feature, 'direction_deg']}
+            placeholder="0"
+          />
+        )}
+      </div>
+    </>
   )
 }

@@ -1,12 +1,14 @@
 import type { RegionResult, SketchMark } from '../../../../../wire.gen.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
+import { textAt, type Recipe } from '../../recipe.ts'
 import { texts } from './i18n/index.ts'
 import './style.css'
 
 /** For each edge of a gauge, a chart of the grey levels along one caliper, their contrast, and the threshold. */
-export function Profile({ result }: { result?: RegionResult }) {
+export function Profile({ result, gauge }: { result?: RegionResult; gauge: Recipe }) {
   const text = useTexts(texts)
+  const channel = textAt(gauge, ['caliper', 'channel'])
   const marks = useEditing().response?.sketches.find(({ name }) => name === result?.name)?.marks
   const [greys, contrasts] = ['profile', 'contrast'].map(
     (role) => marks?.filter((it) => it.role === role) ?? [],
@@ -20,8 +22,8 @@ export function Profile({ result }: { result?: RegionResult }) {
         ))}
       </div>
       <figcaption className="muted">
-        <span data-curve="grey">{text.curves.grey}</span>
-        <span data-curve="contrast">{text.curves.contrast}</span>
+        <span data-curve="grey">{text.channels[channel] ?? text.channels.grey}</span>
+        <span data-curve="contrast">{text.contrast}</span>
         <span data-curve="threshold">{text.threshold}</span>
         {agreement !== undefined && <b>{text.agree(Math.round(agreement))}</b>}
       </figcaption>

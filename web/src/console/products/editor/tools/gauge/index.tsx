@@ -24,6 +24,15 @@ const localSizes = [
   'crests',
 ]
 
+/** The settings of one feature among which the labelled images may choose. */
+const searchKeys = [
+  'object',
+  'caliper.channel',
+  'caliper.pick',
+  'caliper.min_contrast',
+  'caliper.smoothing_px',
+]
+
 /** A gauge of version 0.4 without calipers has no form, because an edit would bypass its conversion. */
 const unlessOutdated = (Current: ToolKind['Form']) =>
   function Form(props: ToolFormProps) {
@@ -53,6 +62,7 @@ export default {
     'max_deviation',
     'thread',
     ...greyPaths.map((it) => it.join('.')),
+    ...searchKeys.flatMap((key) => [key, ...features.map((it) => `${it}.${key}`)]),
   ],
   faults: () => ['too_low', 'too_high', 'not_found'],
   values: ({ values }, tool) => {
@@ -63,12 +73,20 @@ export default {
   texts,
   cards: [
     {
-      name: 'edge',
+      name: 'level',
       order: 16,
       picture: {
         part: 'M32,30h32v22h-32z',
         ink: 'M42,4v8l-10,10v30h32v-30l-10,-10v-8',
         found: 'M24,30h48M48,14v12M44,22l4,4l4,-4',
+      },
+    },
+    {
+      name: 'edge',
+      order: 17,
+      picture: {
+        part: 'M46,10h36v36h-36z',
+        found: 'M46,4v48M24,28h16M36,24l4,4l-4,4',
       },
     },
     {
@@ -90,7 +108,13 @@ export default {
     },
   ],
   presets: [
-    caliperPreset('edge', 'position'),
+    caliperPreset('level', 'position'),
+    {
+      name: 'edge',
+      settings: (_, bounds) => ({
+        gauge: { ...firstCalipers('position', bounds), direction_deg: 0 },
+      }),
+    },
     caliperPreset('circle', 'diameter'),
     caliperPreset('circle', 'diameter', 0.2), // for a box that was drawn far too large
     ...['diameter', thread, 'width'].map((measure): NewTool => ({

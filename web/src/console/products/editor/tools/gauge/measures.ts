@@ -27,7 +27,7 @@ export function chosenMeasure(gauge: Recipe): string {
   return measure === 'diameter' && textAt(gauge, ['caliper', 'pick']) === 'last' ? bore : measure
 }
 
-/** Without `min_contrast`, the node tries all directions and polarities. If it finds nothing, no part passes. */
+/** Without `min_contrast`, the node tries all channels and polarities. If it finds nothing, no part passes. */
 export function firstCalipers(measure: string, bounds: number[], ring = 0.6): Recipe {
   const start = () => ({ object: 'dark', grey_outside: [0, 255] })
   const common = { measure, unit: 'px', nominal: 0, tolerance: 0.1, caliper: { pick: 'first' } }

@@ -1,10 +1,18 @@
+import { byValue } from '../../../../../../i18n/helpers.ts'
+
 export const en = {
   cards: {
+    level: {
+      title: 'A level',
+      example: 'Height or angle of a liquid, or of a label’s top',
+      where:
+        'Drag a box across the level, so that the level runs through its middle. Leave room for the level of a bad part.',
+    },
     edge: {
-      title: 'A level or an edge',
+      title: 'A side edge',
       example: 'Position, angle or width, but no burrs or chips',
       where:
-        'Drag a box across the edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
+        'Drag a box across the upright edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
     },
     circle: {
       title: 'A circle',
@@ -25,11 +33,19 @@ export const en = {
   scans: { 0: 'Right', 90: 'Down', 180: 'Left', 270: 'Up' },
   polarity: 'Edge from',
   polarities: { dark: 'Bright to dark', bright: 'Dark to bright', any: 'Either shade' },
+  colourPolarities: byValue({
+    yellow_blue: { dark: 'Yellow to blue', bright: 'Blue to yellow' },
+    red_green: { dark: 'Red to green', bright: 'Green to red' },
+  }),
+  channel: 'Channel',
+  channels: byValue({ grey: 'Grey', yellow_blue: 'Yellow or blue', red_green: 'Red or green' }),
+  channelHint:
+    'A white reflection is no edge in a colour channel. After a change, press Propose again.',
   picks: { first: 'First', last: 'Last', strongest: 'Strongest' },
   ring: 'Inner ring',
   threshold: 'Threshold',
   profile: 'Grey levels and edge contrast along one caliper',
-  curves: { grey: 'Grey', contrast: 'Contrast' },
+  contrast: 'Contrast',
   agree: (percent: number) => `${percent} % agree`,
   startShade: ['Grey at the start, from', 'Grey at the start, to'],
   minAgreement: 'Calipers that must agree, %',

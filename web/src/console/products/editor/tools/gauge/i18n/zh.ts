@@ -2,10 +2,15 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   cards: {
+    level: {
+      title: '液位',
+      example: '液面或标签上沿的高度或角度',
+      where: '请横跨液面拖出方框，使液面穿过方框中部，并为不良品的液面留出余量。',
+    },
     edge: {
-      title: '液位或边缘',
+      title: '侧边',
       example: '位置、角度或宽度，不检查毛刺和缺口',
-      where: '请横跨边缘拖出方框，使边缘穿过方框中部，并为不良品的边缘留出余量。',
+      where: '请横跨竖直的边缘拖出方框，使边缘穿过方框中部，并为不良品的边缘留出余量。',
     },
     circle: {
       title: '圆',
@@ -24,11 +29,18 @@ export const zh: typeof en = {
   scans: { 0: '向右', 90: '向下', 180: '向左', 270: '向上' },
   polarity: '边缘极性',
   polarities: { dark: '由亮到暗', bright: '由暗到亮', any: '任意' },
+  colourPolarities: {
+    yellow_blue: { dark: '由黄到蓝', bright: '由蓝到黄' },
+    red_green: { dark: '由红到绿', bright: '由绿到红' },
+  },
+  channel: '通道',
+  channels: { grey: '灰度', yellow_blue: '黄蓝', red_green: '红绿' },
+  channelHint: '在颜色通道中，白色反光不构成边缘。更改后请点击“重新建议”。',
   picks: { first: '第一条', last: '最后一条', strongest: '最强' },
   ring: '内圈比例',
   threshold: '阈值',
   profile: '一个卡尺上的灰度与边缘对比度',
-  curves: { grey: '灰度', contrast: '对比度' },
+  contrast: '对比度',
   agree: (percent) => `${percent} % 一致`,
   startShade: ['起点灰度下限', '起点灰度上限'],
   minAgreement: '卡尺一致率下限（%）',
