@@ -182,6 +182,9 @@ const (
 
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
+	ObjectionMislabelled       ObjectionCause = "mislabelled"
+	// ObjectionOtherPreprocessing is the only objection that nobody can override.
+	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
 )
 
 // Objection is one reason why a draft may not become active.

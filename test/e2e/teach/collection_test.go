@@ -76,7 +76,7 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 	l.decide(106, parts.Stamped, "judged_good")
 	l.MustAssay(append([]string{"collection", "label", "cover", "--use", "teaching"}, falseCalls...)...)
 
-	first := draftIn(l.MustAssay("collection", "teach", "cover"))
+	first := draftIn(l.MustAssay("teach", "--name", "cover"))
 	learned := l.training("2").Images
 	for _, im := range learned {
 		if len(learned) != 12 || im.Added != slices.Contains(falseCalls, string(im.Result)) || im.HeldOutScore == 0 {
@@ -128,11 +128,12 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 		t.Errorf("the chart has the parts %v, want %v", bySource, want)
 	}
 	l.MustAssay("collection", "label", "cover", predicted[parts.Serial(106)].GetItem().GetId(), "--use", "testing")
-	testutil.WantText(t, fmt.Sprint(l.learn("too_few").GetNotes()), "3 labelled images were not learned")
+	testutil.WantText(t, fmt.Sprint(l.learn().GetNotes()), "reserved for testing: ",
+		parts.Serial(100), parts.Serial(101), parts.Serial(106))
 
 	l.wantReleases("r3@2 r2@1 r1@1")
 	l.MustAssay("recipes", "restore", "cover", "--to", "2", "--reason", "back")
-	l.MustAssay("models", "activate", "cover@2")
+	l.MustAssay("recipes", "release", "cover@2", "--reason", "again")
 	l.MustAssay("recipes", "restore", "cover", "--to", "1", "--reason", "further back")
 	l.wantReleases("r5@1 r4@2 r4@1 r3@2 r2@1 r1@1")
 	// Release 3 passes stamped covers, so the gate blocks the way back once such a cover is known to be bad.
@@ -180,7 +181,7 @@ func TestCollectionTravelsInABackup(t *testing.T) {
 		t.Errorf("got the collection\n%s\nwant\n%s", got, want)
 	}
 	// Teaching again and testing the draft read the pixels of every image.
-	testutil.WantText(t, restored.MustAssay("collection", "teach", "cover"), "5 images: 0 could not be judged")
+	testutil.WantText(t, restored.MustAssay("teach", "--name", "cover"), "5 images: 0 could not be judged")
 }
 
 func TestClusterCollectsExactlyTheNextFramesWhole(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -43,16 +42,14 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 		write(fmt.Sprintf("parts/good/%d.jpg", i), halfSize(assembly.New(i, assembly.Good)))
 	}
 	write("parts/good/belt.jpg", halfSize(assembly.New(6, assembly.Absent)))
-	write("parts/missing/screw-r1c2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
-	cmd := testutil.Command(t, "assayd", "teach", "--recipe", "recipes/cover.yaml", "parts")
-	cmd.Dir = dir
-	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located",
-		"flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
-
-	l := startLine(t, func(c *config.Config) {
-		c.Models.Dir = filepath.Join(dir, "my-models")
-		c.Recipes.Dir = filepath.Join(dir, "recipes")
-	})
+	missing := assembly.New(7, assembly.MissingScrew)
+	missing.Scale = 0.5
+	missing.Screw = 1
+	write("parts/missing/"+missing.Code+".jpg", halfSize(missing))
+	write("parts/missing/annotations.json", assembly.Annotations([]assembly.Part{missing}))
+	l := startLine(t)
+	testutil.WantText(t, l.Teach("--recipe", filepath.Join(dir, "recipes/cover.yaml"), filepath.Join(dir, "parts")),
+		"belt.jpg", "the part was not located", "flagged 0 of 6 good parts", "missed 0 of 1 bad parts")
 	l.WaitReady()
 	decide := func(number uint64, fault assembly.Fault, d *assayv1.NewDisposition) inspection.Judgement {
 		answer := l.send("", halfSize(assembly.New(number, fault)))
@@ -73,11 +70,12 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	decide(22, assembly.WrongCode,
 		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1})
 
-	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
-	if added := r.GetAdded(); added.GetGood() != 4 || added.GetDefective() != 1 {
-		t.Errorf("got %v, want the four screws of the good parts, and the one that is missing", added)
+	r := l.learn()
+	if good, bad := l.decidedCrops(r); good != 4 || bad != 1 {
+		t.Errorf("got %d and %d, want the four screws of the good parts, and the one that is missing", good, bad)
 	}
-	if c := r.GetCandidate(); c.GetFalseCalls() > 1 || c.GetMissed() > 0 || c.GetFound() != 2 {
-		t.Errorf("got %v, want a candidate that passes good crops, and finds both known defects", r)
+	if c := r.GetComparison(); c.GetCandidate().GetFalseCalls() > 1 || c.GetCandidate().GetMissed() > 0 ||
+		len(c.GetLost()) > 0 {
+		t.Errorf("got %v, want a candidate that passes good crops, and finds the known defects", c)
 	}
 }

@@ -1,10 +1,18 @@
+import { byValue } from '../../../../../../i18n/helpers.ts'
+
 export const en = {
   cards: {
+    level: {
+      title: 'A level',
+      example: 'Height or angle of a liquid, or of a label’s top',
+      where:
+        'Drag a box across the level, so that the level runs through its middle. Leave room for the level of a bad part.',
+    },
     edge: {
-      title: 'A level or an edge',
+      title: 'A side edge',
       example: 'Position, angle or width, but no burrs or chips',
       where:
-        'Drag a box across the edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
+        'Drag a box across the upright edge, so that the edge runs through its middle. Leave room for the edge of a bad part.',
     },
     circle: {
       title: 'A circle',
@@ -25,11 +33,19 @@ export const en = {
   scans: { 0: 'Right', 90: 'Down', 180: 'Left', 270: 'Up' },
   polarity: 'Edge from',
   polarities: { dark: 'Bright to dark', bright: 'Dark to bright', any: 'Either shade' },
+  colourPolarities: byValue({
+    yellow_blue: { dark: 'Yellow to blue', bright: 'Blue to yellow' },
+    red_green: { dark: 'Red to green', bright: 'Green to red' },
+  }),
+  channel: 'Channel',
+  channels: byValue({ grey: 'Grey', yellow_blue: 'Yellow or blue', red_green: 'Red or green' }),
+  channelHint:
+    'A white reflection is no edge in a colour channel. After a change, press Propose again.',
   picks: { first: 'First', last: 'Last', strongest: 'Strongest' },
   ring: 'Inner ring',
   threshold: 'Threshold',
   profile: 'Grey levels and edge contrast along one caliper',
-  curves: { grey: 'Grey', contrast: 'Contrast' },
+  contrast: 'Contrast',
   agree: (percent: number) => `${percent} % agree`,
   startShade: ['Grey at the start, from', 'Grey at the start, to'],
   minAgreement: 'Calipers that must agree, %',
@@ -58,21 +74,17 @@ export const en = {
   pitchTolerance: (unit: string) => `Each pitch within ± ${unit}`,
   maxRoot: (unit: string) => `Highest root, ${unit}`,
   crests: 'Crests, ± 1',
-  edgeCount: 'Number of edges',
-  appearanceHint:
-    'A part with other edges or grey levels, such as a bore that is closed by flash, goes to review.',
-  greyLevels: {
-    grey_inside: ['Grey level inside, from', 'Grey level inside, to'],
-    grey_outside: ['Grey level outside, from', 'Grey level outside, to'],
-  },
+  edgeCount: 'Least number of edges',
+  edgeCountHint: 'A part with fewer edges, such as a washer without its bore, goes to review.',
+  insideShade: ['Grey behind the edge, from', 'Grey behind the edge, to'],
+  burrs: 'Look for burrs and chips',
+  outdated:
+    'This check comes from an earlier version, so no part passes. Edit the converted draft, and release it.',
+  measureAgain: (size: string, camera: string) =>
+    `Show the master of ${size}${camera && ` from ${camera}`}, and enter its true size again.`,
   takeAppearance: 'Take the edges from the template',
   profileHint: 'Allow for the depth of the thread or neck.',
-  minContrast: 'Lowest edge contrast',
   edge: 'Which edge',
-  edgeHint: 'A chamfer or a tube has several edges. Burrs count on all of them.',
-  onlyEdge: 'There is only one',
-  edgeAsAbove: 'As above',
-  edges: { inner: 'Inner', outer: 'Outer' },
   side: 'Side of a good part',
   sideHint:
     'If a good part has a negative value, choose the other side. Its mirror image then fails.',
