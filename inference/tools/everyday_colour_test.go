@@ -81,9 +81,6 @@ func TestEverydayColours(t *testing.T) {
 			}
 			for step, tool := range []string{first, tooltest.Fit(t, job.box, first, job.good[:10], job.bad[:2])} {
 				passes := func(f tooltest.Frame) bool { return f.Judge(t, job.box, tool).Verdict == inspection.Pass }
-				if stopped[step].of == 0 {
-					t.Log(job.name, tool)
-				}
 				for _, f := range unseen {
 					stopped[step].add(!passes(f))
 				}
