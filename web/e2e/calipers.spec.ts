@@ -1,5 +1,7 @@
 // The liner of a cap is measured within a ring, and its seal is checked by colour, all with the mouse.
 import { writeFileSync } from 'node:fs'
+import { audit } from './support/audit.ts'
+import { long } from './support/collection.ts'
 import { addCheck, auditEditor, bar, canvas, expectVerdict, field } from './support/editor.ts'
 import { marks, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -83,4 +85,61 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
   await expectVerdict(page, 'FAIL')
   await review.button(/^circle/).click()
   await expect(bar(page, 'Result of circle')).toContainText('Edge not found')
+})
+
+/** Runs in the page. Draws a bottle with a moulded step in its middle, and an amber drink of the same brightness. */
+function drawBottle({ level = 145, grey = 120, top = 200 }): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
+  const pen = image.getContext('2d')!
+  for (const [y, colour] of [
+    [0, `rgb(${top} ${top} ${top})`],
+    [120, `rgb(${grey} ${grey} ${grey})`],
+    [level, `rgb(${grey + 30} ${grey} 30)`],
+  ] as const) {
+    pen.fillStyle = colour
+    pen.fillRect(0, y, 320, 240)
+  }
+  return image.toDataURL().split(',')[1]
+}
+
+test('bad images move a level from the wrong edge', async ({ node, page, review }) => {
+  const bottle = async (name: string, look: Parameters<typeof drawBottle>[0]) => {
+    writeFileSync(node.path(`${name}.png`), await page.evaluate(drawBottle, look), 'base64')
+    return node.path(`${name}.png`)
+  }
+  const label = async (files: string[], as: string) => {
+    await tryFiles(page, files)
+    await review.button(`Label as ${as}`).click()
+  }
+  const good = await Promise.all([0, 1, 2, 3, 4].map((n) => bottle(`good-${n}`, { grey: 118 + n })))
+  const empty = await bottle('empty', { level: 240 })
+  const blank = await bottle('blank', { level: 240, grey: 170, top: 150 })
+  const { dialog } = review
+  await page.goto(node.url)
+  await beginProduct(page, 'bottle', good[0], /^A level/)
+  await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
+  await review.drag(await placeOf(page, size, 140, 70), await placeOf(page, size, 180, 170))
+  await expectVerdict(page, 'PASS')
+  await auditEditor(review, 'editor-level')
+  await label(good, 'good')
+  await label([empty], 'bad')
+
+  await test.step('the dialog says what the images chose', async () => {
+    await review.button('Set limits').click()
+    await expect(dialog).toContainText(
+      /other settings for level.*that pass: 1 → 0.*would pass: 0 of 1.*6 of these images chose/,
+      long,
+    )
+    await audit(review, 'editor-fitted')
+    await review.button('Use these limits').click()
+    await expect(page.getByLabel('Edge from')).toContainText('Blue to yellow')
+    await expect(review.button(/^empty.png: Fail/)).toBeVisible()
+  })
+
+  await test.step('a check that finds nothing is named first', async () => {
+    await label([blank], 'good')
+    await review.button('Set limits').click()
+    await expect(dialog).toContainText(/finds nothing in 1 of 6 good images.*These limits/, long)
+    await audit(review, 'editor-finds-nothing')
+  })
 })

@@ -230,7 +230,7 @@ function Tuning({ feature, follow }: ToolFormProps & { feature: Path }) {
         hint={text.channelHint}
         path={channel}
         fallback="grey"
-        options={Object.entries(text.channels)}
+        options={Object.entries(text.channels) as [string, string][]}
         onChosen={(it) => follow(chosen(channel, it))}
       />
       <div className="pair">
