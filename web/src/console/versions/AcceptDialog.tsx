@@ -43,7 +43,7 @@ export function AcceptDialog({ draft, objections, explain, children, onSubmit, o
           {objection.items.map((id, at) => (
             <label key={id}>
               <QueuedImage lazy alt="" src={itemURL(objection.testSet, { id }, imageWidth)} />
-              <span className="check">
+              <span>
                 <input type="checkbox" required />
                 {text.acceptImage(baseName(objection.itemNames[at]))}
               </span>

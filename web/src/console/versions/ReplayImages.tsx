@@ -128,7 +128,8 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
 
 function Gallery({ images, ...props }: Props & { images: ReplayImage[] }) {
   const [chosen, setChosen] = useState<string>()
-  const shown = images.find((it) => it.imagePath === chosen) ?? images[0]
+  const shown =
+    images.find((it) => it.imagePath === chosen) ?? images.find((it) => it.lost) ?? images[0]
   if (!shown) return null
   return (
     <>

@@ -7,7 +7,7 @@ export const zh: typeof en = {
   keepImages: '添加图像',
   labels: { good: '良品', bad: '不良', unlabelled: '未标注' },
   mistake: { missed: '漏检', flagged: '误报' },
-  mistakes: (n) => `错判 ${n}`,
+  mistakes: (n) => `误判 ${n}`,
   openGrid: (n) => `显示全部 ${n} 张`,
   closeGrid: '关闭网格',
   gridHint: '点击图像以选择。按住 Shift 可连续选择。',
