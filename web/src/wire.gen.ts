@@ -2062,26 +2062,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{recipe}/scores": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get scores
-         * @description Returns the scores of recent parts, and suggests thresholds based on them. Returns NOT_FOUND for an unknown recipe or class, and UNAVAILABLE if the recipe's model is not ready.
-         */
-        get: operations["getScores"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{recipe}/thresholds": {
         parameters: {
             query?: never;
@@ -2146,26 +2126,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/revisions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List recipe revisions
-         * @description Returns a recipe's change history, newest first, with the author, time and reason of each revision. Returns NOT_FOUND for an unknown name.
-         */
-        get: operations["listRecipeRevisions"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/revisions": {
         parameters: {
             query?: never;
@@ -2186,26 +2146,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback recipe
-         * @description Restores a recipe's earlier content, by saving it as a new revision.
-         */
-        post: operations["rollbackRecipe"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{name}/retire": {
         parameters: {
             query?: never;
@@ -2217,7 +2157,7 @@ export interface paths {
         put?: never;
         /**
          * Retire recipe
-         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. A rollback undoes this.
+         * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
          */
         post: operations["retireRecipe"];
         delete?: never;
@@ -2354,46 +2294,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/models/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate model
-         * @description Makes a model version the active one. Recipes use the active version unless they specify @version. First, every running node loads the version for each recipe, warms it up and runs its self-test (golden set). Other nodes get two minutes for this. The switch is then recorded, and takes effect without losing a frame. On error, the previous version stays active. The call returns NOT_FOUND for an unknown version. It returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version. It returns INVALID_ARGUMENT if the version cannot be loaded or does not fit a recipe. It also fails if a concurrent activation finishes first.
-         */
-        post: operations["activateModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/models/{name}/rollback": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rollback model
-         * @description Activates the previously active version, or returns FAILED_PRECONDITION if there is none. Other nodes have ten seconds to prepare, but cannot prevent the rollback.
-         */
-        post: operations["rollbackModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/models/{name}/versions/{version}/remove": {
         parameters: {
             query?: never;
@@ -2408,26 +2308,6 @@ export interface paths {
          * @description Removes a version from all nodes. Returns FAILED_PRECONDITION if the version is active, used by a recipe, judging frames, or bundled with Assay.
          */
         post: operations["removeModel"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/activations": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List activations
-         * @description Returns a page of the history of model activations, newest first.
-         */
-        get: operations["listActivations"];
-        put?: never;
-        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2709,7 +2589,7 @@ export interface paths {
         put?: never;
         /**
          * Release draft
-         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. Returns ABORTED if a recipe has changed since the draft was made, and PERMISSION_DENIED if the requested override needs an admin.
+         * @description Puts a draft into production on all nodes. Either all of its changes take effect, or none. This is the only way to activate a model version, also one that no recipe uses. Every running node first loads such a version, warms it up and runs its self-test (golden set), for which the other nodes get two minutes. The switch loses no frame. Returns ABORTED if a recipe has changed since the draft was made, or if another release of the same model finishes first. Returns FAILED_PRECONDITION if the self-test fails or another node cannot run the version, and PERMISSION_DENIED if the requested override needs an admin.
          */
         post: operations["releaseDraft"];
         delete?: never;
@@ -2998,46 +2878,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/products/{name}/learn": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Learn
-         * @description Retrains a model, and compares the new version with the active one on stored images. Depending on the LearningOutcome, the new version is discarded or kept as a proposal. Nothing is activated. The call takes seconds to minutes. Cancelling it leaves nothing behind.
-         */
-        post: operations["learn"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate proposal
-         * @description Puts a retrained model version into production on all nodes, together with its recipe changes. It first checks the version's training labels against the latest operator decisions. Returns FAILED_PRECONDITION if the version is out of date.
-         */
-        post: operations["activateProposal"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/products/{name}/progress": {
         parameters: {
             query?: never;
@@ -3147,7 +2987,7 @@ export interface paths {
         };
         /**
          * Get collection scores
-         * @description Like ThresholdService.GetScores, but with the collection's labelled images as well as the line's parts. A part that is in both is listed once.
+         * @description Returns the scores of the line's recent parts and of the collection's labelled images, and suggests thresholds based on them. A part that is in both is listed once.
          */
         get: operations["getCollectionScores"];
         put?: never;
@@ -3736,82 +3576,6 @@ export interface components {
             /** @description The requested alarms that are still active, with their acknowledgements. Cleared and unknown alarms are omitted. */
             alarms: components["schemas"]["Alarm"][];
         };
-        /**
-         * @example {
-         *       "version": "1",
-         *       "by": "eve",
-         *       "reason": "ECO-112"
-         *     }
-         */
-        ActivateModelRequest: {
-            version: string;
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision that the caller expects to replace, as a guard against concurrent changes. With 0, the current revision is used.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the version was already active. The `activation` field then describes the earlier activation. */
-            changed: boolean;
-        };
-        ActivateProposalRequest: {
-            version: string;
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description Added to the recorded reason. */
-            reason?: string;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        ActivateProposalResponse: {
-            activation: components["schemas"]["Activation"];
-        };
-        /** @description One entry of a model's history. */
-        Activation: {
-            name: string;
-            action: components["schemas"]["ActivationAction"];
-            /** @description The previously active version, or empty if there was none. For a removal, this is the removed version. */
-            from: string;
-            /** @description The version that was activated or added, if any. */
-            to: string;
-            /** @description The digest of the version that was activated or added. */
-            digest: string;
-            /** Format: date-time */
-            time: string | null;
-            /** @description The requester's name. */
-            by: string;
-            /** @description The requester's network address. */
-            peer: string;
-            reason: string;
-            /**
-             * Format: int32
-             * @description The entry's sequence number. Activations are numbered per model. Additions and removals are numbered per version.
-             */
-            revision: number;
-            /** @description Lists the running nodes that were not ready for the version. They return the fallback verdict until they are ready. */
-            warning: string;
-            /** @description The warning that a change has not reached all nodes, with its code and parameters. Otherwise absent. */
-            nodesBehind: components["schemas"]["Problem"] | null;
-            /** @description The recipes that were changed in the same step, for example to set the thresholds for a retrained model. */
-            recipes: string[];
-        };
-        /**
-         * @description The kind of event in a model's history.
-         *
-         *     - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
-         *     - `ACTIVATION_ACTION_ADD`: A version was added, without being activated.
-         *     - `ACTIVATION_ACTION_REMOVE`: A version was removed.
-         * @enum {string}
-         */
-        ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
         /** @description The work of one node during about one second. */
         ActivityInterval: {
             /** Format: date-time */
@@ -5015,6 +4779,16 @@ export interface components {
             refusedGood: number;
             /** @description For a draft with a new version of a taught model, what becomes of the verdict FAIL. */
             notes: components["schemas"]["Problem"][];
+            /**
+             * Format: int32
+             * @description The number of good images that operators have decided, that have no use, and that the version has not learned.
+             */
+            goodDecisions: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            badDecisions: number;
             /** @description The mistakes on all labelled images, whatever their source. */
             mistakes: components["schemas"]["Mistakes"] | null;
         };
@@ -5693,12 +5467,6 @@ export interface components {
             /** @description True if another program is using the camera. */
             busy: boolean;
         };
-        FrameCounts: {
-            /** Format: int32 */
-            good: number;
-            /** Format: int32 */
-            defective: number;
-        };
         /** @description The frame's metadata. */
         FrameInfo: {
             view: string;
@@ -6121,19 +5889,6 @@ export interface components {
             /** @description The node that stores the image file. Empty unless nodes share a database. */
             node: string;
         };
-        /** @description A labelled image for a person to look at. */
-        ImageLabel: {
-            /** @description The result's id; empty for a file. */
-            result: string;
-            /** @description The name of the file, or of the training image in the active version. */
-            name: string;
-            defective: boolean;
-            /**
-             * Format: double
-             * @description The retrained model's anomaly score for the image, from 0 to 1.
-             */
-            score: number;
-        };
         /**
          * @description The storage state of an image.
          *
@@ -6510,110 +6265,6 @@ export interface components {
             /** @description The interlock's refusal, as in CheckInterlockResponse.problem. Absent unless `detail` is the interlock's text. */
             refusal?: components["schemas"]["Problem"];
         };
-        LearnRequest: {
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            /** @description standard or fine. Defaults to the active version's grade. */
-            grade?: string;
-        };
-        LearnResponse: {
-            report: components["schemas"]["LearningReport"];
-        };
-        /**
-         * @description How a retrained model version compares with the active one. The new version is proposed for activation if the outcome is BETTER, TRADE_OFF, EXTENDED, CORRECTED or RECALIBRATED.
-         *
-         *     - `LEARNING_OUTCOME_CORRECTED`: Accuracy has not improved, but mislabelled training images were removed.
-         *     - `LEARNING_OUTCOME_LOSES_DEFECTS`: The new version misses defects that the active version finds.
-         *     - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
-         *     - `LEARNING_OUTCOME_TRADE_OFF`: The new version has advantages, but in cross-validation it misses some defects that the active version finds.
-         *     - `LEARNING_OUTCOME_EXTENDED`: Accuracy has not improved, but the new version adds uploaded images, defect classes or another model type.
-         *     - `LEARNING_OUTCOME_RECALIBRATED`: Accuracy has not measurably improved, but the rate of flagged parts moves towards its target.
-         *     - `LEARNING_OUTCOME_AWAITS_REVIEW`: The new version flags parts that had passed, and may be right. Review those parts in the queue, and then retrain.
-         * @enum {string}
-         */
-        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED" | "LEARNING_OUTCOME_RECALIBRATED" | "LEARNING_OUTCOME_AWAITS_REVIEW";
-        LearningReport: {
-            outcome: components["schemas"]["LearningOutcome"];
-            /** @description The version that was active. */
-            base: string;
-            /** @description The new model version. Empty if that version was discarded. */
-            version: string;
-            /** @description The operators whose decisions supplied new training labels. */
-            operators: string[];
-            /** @description Frames added to the training images. */
-            added: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description Training images removed because their decision was withdrawn or contradicted.
-             */
-            retracted: number;
-            /**
-             * Format: int32
-             * @description The number of frames that were left out because operators' decisions on their part conflict.
-             */
-            disputed: number;
-            /**
-             * Format: int32
-             * @description Frames not used because the image is gone, or no model could judge it.
-             */
-            unusable: number;
-            /** @description Counts the frames used for a fair comparison of the two versions. The active version has never seen their parts, and the new version is tested on them by cross-validation. */
-            heldOut: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of known defective frames on which both versions were tested.
-             */
-            confirmed: number;
-            /**
-             * Format: int32
-             * @description The number of sampled production frames that passed and were never reviewed.
-             */
-            passed: number;
-            active: components["schemas"]["VersionScore"];
-            candidate: components["schemas"]["VersionScore"];
-            /** @description The defective images that the active version detects but the new version misses. */
-            lost: components["schemas"]["ImageLabel"][];
-            /** @description Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass. */
-            outliers: components["schemas"]["ImageLabel"][];
-            /** @description The images that the new version considers mislabelled, the most doubtful first. */
-            doubtful: components["schemas"]["ImageLabel"][];
-            /** @description Notes about files that were not learned or that the recipe does not accept. */
-            notes: string[];
-            /** @description standard or fine. */
-            grade: string;
-            /** @description True if the new version also has a classifier that was trained on defects. Otherwise it only compares images with good examples. */
-            classifier: boolean;
-            /** @description The defect classes that the new version can tell apart. */
-            classes: string[];
-            /**
-             * Format: double
-             * @description The score that was chosen as the new version's threshold. The model's output was then rescaled, so that this score is now 0.5.
-             */
-            threshold: number;
-            /** @description The new version's error rates, estimated by cross-validation on the training images. The miss rate uses only defects that were found without a model's help. Absent if no version was trained. */
-            expected: components["schemas"]["ErrorRates"] | null;
-            /** @description The threshold changes that will be made to recipes when the new version is activated. */
-            changes: components["schemas"]["RuleChange"][];
-            /** @description The ids of the test runs that compared the two versions on stored images. */
-            replays: string[];
-            /** @description The id of the pending change (draft) that activates the new version. Empty if that version was discarded. */
-            draft: string;
-            /**
-             * Format: double
-             * @description The fraction of good parts that this model may send to review, from 0 to 1.
-             */
-            reviewShare: number;
-            /**
-             * Format: int32
-             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The original training images were then used instead.
-             */
-            lineParts: number;
-            /**
-             * Format: int32
-             * @description The number of frames that had passed, but now await review because the new version flags them.
-             */
-            inReview: number;
-        };
         /** @description A reading that lies far from those of the other good images. */
         LimitOutlier: {
             /**
@@ -6635,6 +6286,7 @@ export interface components {
         };
         /** @description One number that a tool has measured in an image. */
         LimitReading: {
+            /** @description It is empty for a number of the whole image, such as its mean brightness. */
             tool: string;
             /** @description The name of a recorded value, or of another number that has limits, such as grey_outside. */
             name: string;
@@ -6683,11 +6335,6 @@ export interface components {
         };
         ListAccountsResponse: {
             accounts: components["schemas"]["Account"][];
-        };
-        ListActivationsResponse: {
-            activations: components["schemas"]["Activation"][];
-            /** @description Empty on the last page. */
-            nextPageToken: string;
         };
         ListActivityResponse: {
             /** @description The answering node first, then the other running nodes. */
@@ -7098,6 +6745,8 @@ export interface components {
             message: string;
             /** @description The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first. */
             devices: string[];
+            /** @description Who added the version, when and why. Absent if the plant has not accepted the version's folder. */
+            added: components["schemas"]["Revision"] | null;
         };
         /** @description One input tensor of a model. */
         ModelInput: {
@@ -7256,9 +6905,11 @@ export interface components {
          *     - `OBJECTION_CAUSE_UNTRIED_SETTINGS`: The change has new camera settings that are untested. An image taken with them must first pass in the recipe editor.
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
+         *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
+         *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -7653,15 +7304,6 @@ export interface components {
              * @description The number of images on which the active version was trained.
              */
             images: number;
-            /** @description Counts the reviewed frames that have not yet been used to train or evaluate the model. */
-            newDecisions: components["schemas"]["FrameCounts"];
-            /**
-             * Format: int32
-             * @description The number of training images whose label an operator has since withdrawn or contradicted.
-             */
-            retracted: number;
-            /** @description The report on a retrained version that is waiting to be activated, if there is one. */
-            proposal: components["schemas"]["LearningReport"] | null;
             /** @description The error rates in production, for each recipe. They are set only for the product named in the request's rates_of. */
             lineRates: components["schemas"]["LineRates"][];
             /** @description The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version 0.1.0. */
@@ -7799,6 +7441,7 @@ export interface components {
         };
         /** @description The new limits of one tool. */
         ProposedLimits: {
+            /** @description It is empty for the recipe's image limits, whose keys are in the section `image`. */
             tool: string;
             /** @description The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0. */
             settings: {
@@ -8642,56 +8285,6 @@ export interface components {
          * @enum {string}
          */
         Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
-        RollbackModelRequest: {
-            /** @description The requester's name, for the audit log. */
-            by?: string;
-            /** @description For the audit log. */
-            reason?: string;
-            /**
-             * Format: int32
-             * @description The Activation.revision to undo. With 0, the current activation is undone.
-             */
-            base?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackModelResponse: {
-            activation: components["schemas"]["Activation"];
-            /** @description False if the model had already been rolled back. The `activation` field then describes that earlier rollback. */
-            changed: boolean;
-        };
-        /**
-         * @example {
-         *       "base": 8,
-         *       "to": 6,
-         *       "by": "eve",
-         *       "reason": "ECO-113"
-         *     }
-         */
-        RollbackRecipeRequest: {
-            /**
-             * Format: int32
-             * @description The number of the active revision. Required.
-             */
-            base: number;
-            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
-            by?: string;
-            /** @description Required. */
-            reason: string;
-            /**
-             * Format: int32
-             * @description The revision to restore. 0 selects the revision before `base`, but does not go back further if the recipe was just rolled back.
-             */
-            to?: number;
-            /** @description Make the change even if it fails the release checks (see DraftService). A reason is then required. */
-            override?: boolean;
-        };
-        RollbackRecipeResponse: {
-            /** @description The active revision. */
-            revision: components["schemas"]["Revision"] | null;
-            /** @description False if the active revision already had this content. */
-            changed: boolean;
-        };
         RollbackSettingsRequest: {
             section?: string;
             /**
@@ -9580,7 +9173,7 @@ export interface components {
             ignoreColour?: boolean;
             /** @description An idempotency key of your choice. If it is set, teaching continues after a disconnect, and a repeated request with the same images and settings gets the same model version. */
             job?: string;
-            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, the background is painted unless the recipe has `paint_background: false`. An edited recipe is taken as it is written. */
+            /** @description For a part that is located by its silhouette, true lets the model see the whole crop, and false paints the background over. If it is absent, a new product's background is painted, and a recipe stays as it is. An edited recipe is taken as it is written. */
             wholeCrop?: boolean;
             /** @description The ids of the only images to teach from. By default, all images whose use is teaching are candidates. */
             items?: string[];
@@ -9590,9 +9183,13 @@ export interface components {
             noDraft?: boolean;
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
+            /** @description Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case. */
+            decisions?: boolean;
+            /** @description Save the draft although the response has `outliers`. */
+            acceptOutliers?: boolean;
         };
         TeachCollectionResponse: {
-            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft. */
+            /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
             draft: string;
             /** @description The new model version, which is not active yet. It is absent after a dry run. */
             model: components["schemas"]["ModelRef"] | null;
@@ -9617,6 +9214,10 @@ export interface components {
              * @description The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
              */
             hiddenShare: number;
+            /** @description Absent unless the new version would replace the active version of a surface model. */
+            comparison?: components["schemas"]["TeachingComparison"];
+            /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
+            outliers: string[];
         };
         /** @description A combination of model type (grade) and input size that was considered for a new model. */
         TeachingCandidate: {
@@ -9641,6 +9242,41 @@ export interface components {
              */
             auroc: number;
             chosen: boolean;
+        };
+        /** @description Compares a newly taught version, the candidate, with the active version of its model. */
+        TeachingComparison: {
+            activeVersion: string;
+            /**
+             * Format: int32
+             * @description The number of good training images whose parts the active version has not learned. The candidate is scored on them by cross-validation, so they are new to both versions.
+             */
+            newGood: number;
+            /**
+             * Format: int32
+             * @description The same for bad images.
+             */
+            newBad: number;
+            active: components["schemas"]["VersionScore"];
+            candidate: components["schemas"]["VersionScore"];
+            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects. */
+            missedHeldOut: string[];
+            /** @description The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft. */
+            lost: string[];
+            /**
+             * Format: double
+             * @description The fraction of good parts that this model may send to review, from 0 to 1.
+             */
+            reviewShare: number;
+            /**
+             * Format: int32
+             * @description The number of recent production parts that were used to choose the threshold. It is 0 if there were too few. The ordinary good training images were then used instead.
+             */
+            lineParts: number;
+            /**
+             * Format: int32
+             * @description The number of frames that had passed, but now await review because the candidate flags them.
+             */
+            inReview: number;
         };
         /** @description The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part. */
         TeachingReport: {
@@ -9685,8 +9321,8 @@ export interface components {
              * @example 1.5s
              */
             budget: string;
-            /** @description True if the model includes a classifier that was trained on defects. Without one, the user's boxes serve only to identify the defective regions. */
-            classifier: boolean;
+            /** @description True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve only to identify the defective regions. */
+            defectHead: boolean;
             /**
              * Format: double
              * @description The factor by which images are shrunk for the model. If width and height shrink differently, this is the larger factor.
@@ -9996,6 +9632,8 @@ export interface components {
             };
             /** @description The values to which the names for "too_low" and "too_high" apply. */
             namedValues: string[];
+            /** @description The names of all numbers that the tool can measure. A recipe can send any of them to a PLC. */
+            numberNames: string[];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -10084,11 +9722,15 @@ export interface components {
             optics: components["schemas"]["Optics"] | null;
             /** @description The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`. */
             sketches: components["schemas"]["RegionSketch"][];
-            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none. */
+            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness. */
             readings: components["schemas"]["LimitReading"][];
             /** @description The recipe's tools, so that the client can show the names of their faults. */
             tools: {
                 [key: string]: components["schemas"]["Tool"];
+            };
+            /** @description The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured. */
+            imageLimits: {
+                [key: string]: number;
             };
             /** @description If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect. */
             countedVerdict: components["schemas"]["Verdict"];
@@ -10199,30 +9841,21 @@ export interface components {
             /** @description Other remarks about the log, for example that the database was restored from a backup. */
             notes: string[];
         };
+        /** @description One version's results in a TeachingComparison. */
         VersionScore: {
             /**
              * Format: int32
-             * @description How many good frames this version flags, out of the report's held_out.good.
+             * @description How many of the new good images the version flags.
              */
             falseCalls: number;
             /**
              * Format: int32
-             * @description How many of the frames in held_out.defective this version misses.
+             * @description How many of the new bad images the version misses.
              */
             missed: number;
             /**
-             * Format: int32
-             * @description How many known defective frames this version flags, out of the report's `confirmed`.
-             */
-            found: number;
-            /**
-             * Format: int32
-             * @description How many previously passed frames this version flags, out of the report's `passed`.
-             */
-            passedCalled: number;
-            /**
              * Format: double
-             * @description The estimated fraction of production parts that this version flags, from 0 to 1. Parts with a confirmed defect are left out.
+             * @description The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
              */
             callRate: number;
             /**
@@ -10448,12 +10081,6 @@ export interface components {
 export type Account = components['schemas']['Account'];
 export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
-export type ActivateModelRequest = components['schemas']['ActivateModelRequest'];
-export type ActivateModelResponse = components['schemas']['ActivateModelResponse'];
-export type ActivateProposalRequest = components['schemas']['ActivateProposalRequest'];
-export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
-export type Activation = components['schemas']['Activation'];
-export type ActivationAction = components['schemas']['ActivationAction'];
 export type ActivityInterval = components['schemas']['ActivityInterval'];
 export type AdapterLink = components['schemas']['AdapterLink'];
 export type AdapterPort = components['schemas']['AdapterPort'];
@@ -10593,7 +10220,6 @@ export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse']
 export type ForgetRequest = components['schemas']['ForgetRequest'];
 export type ForgetResponse = components['schemas']['ForgetResponse'];
 export type FoundDevice = components['schemas']['FoundDevice'];
-export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
 export type FreePartsRequest = components['schemas']['FreePartsRequest'];
@@ -10624,7 +10250,6 @@ export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
-export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
 export type ImageUse = components['schemas']['ImageUse'];
@@ -10647,16 +10272,11 @@ export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
 export type LabelledImage = components['schemas']['LabelledImage'];
 export type LastPart = components['schemas']['LastPart'];
-export type LearnRequest = components['schemas']['LearnRequest'];
-export type LearnResponse = components['schemas']['LearnResponse'];
-export type LearningOutcome = components['schemas']['LearningOutcome'];
-export type LearningReport = components['schemas']['LearningReport'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
 export type LimitReading = components['schemas']['LimitReading'];
 export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
-export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListActivityResponse = components['schemas']['ListActivityResponse'];
 export type ListAdapterPortsResponse = components['schemas']['ListAdapterPortsResponse'];
 export type ListAddonsResponse = components['schemas']['ListAddonsResponse'];
@@ -10824,10 +10444,6 @@ export type RevokeCertificateResponse = components['schemas']['RevokeCertificate
 export type RevokeKeyRequest = components['schemas']['RevokeKeyRequest'];
 export type RevokeKeyResponse = components['schemas']['RevokeKeyResponse'];
 export type Role = components['schemas']['Role'];
-export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
-export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
-export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest'];
-export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
@@ -10886,6 +10502,7 @@ export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
 export type TeachingCandidate = components['schemas']['TeachingCandidate'];
+export type TeachingComparison = components['schemas']['TeachingComparison'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCollectionRequest = components['schemas']['TestCollectionRequest'];
@@ -15324,40 +14941,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    getScores: {
-        parameters: {
-            query?: {
-                /** @description The defect class to report, as named in the recipe. Empty means every class that the recipe does not ignore. */
-                class?: string;
-                /** @description How many of the newest parts to read, 1 to 10000; 0 means 1000. */
-                last?: number;
-            };
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetScoresResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     saveThresholds: {
         parameters: {
             query?: never;
@@ -15517,36 +15100,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    listRecipeRevisions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description Empty: all recipes. */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listAllRecipeRevisions: {
         parameters: {
             query?: never;
@@ -15571,58 +15124,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    rollbackRecipe: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackRecipeRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackRecipeResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The recipe cannot judge, for example without its model. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The change is not based on the active revision. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     retireRecipe: {
@@ -15957,94 +15458,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    activateModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The version fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    rollbackModel: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RollbackModelRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RollbackModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description No other version was active before, or it fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            412: components["responses"]["Stale"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     removeModel: {
         parameters: {
             query?: never;
@@ -16087,42 +15500,6 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
-        };
-    };
-    listActivations: {
-        parameters: {
-            query?: {
-                /** @description The model whose history to list. Empty means all models. */
-                name?: string;
-                /** @description 1 to 1000; 0 means 100. */
-                page_size?: number;
-                /** @description The previous page's next_page_token. */
-                page_token?: string;
-                /** @description Also list when versions were added and removed. */
-                with_versions?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListActivationsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
         };
     };
     recordGolden: {
@@ -17249,92 +16626,6 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
-        };
-    };
-    learn: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["LearnRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["LearnResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The model cannot be improved on this node. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    activateProposal: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["ActivateProposalRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ActivateProposalResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The proposal is out of date. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
         };
     };
     getTeachingProgress: {

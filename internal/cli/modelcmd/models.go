@@ -66,9 +66,7 @@ func Command(a *cli.App) *cobra.Command {
 		installCommand(a),
 		pushCommand(a),
 		activateCommand(a),
-		rollbackCommand(a),
 		removeCommand(a),
-		historyCommand(a),
 	)
 	return cmd
 }

@@ -120,7 +120,8 @@ func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 	if advice := c.sizes.missingSizeHint(entry.recipe); advice != "" {
 		warnings = append(warnings, inspection.Problemf("RECIPE_WITHOUT_IMAGE_SIZE", "%s", advice))
 	}
-	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings())
+	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings(),
+		entry.recipe.EjectWarnings())
 	for i, warning := range warnings {
 		warnings[i] = warning.With("recipe", entry.recipe.Name)
 	}
@@ -277,7 +278,9 @@ func (c *Catalog) Models() []inspection.ModelStatus {
 	}
 	var list []inspection.ModelStatus
 	for _, e := range c.models.List() {
-		list = append(list, modelStatus(e, loaded))
+		status := modelStatus(e, loaded)
+		status.Added = c.plant.Active(inspection.RevisionModel, e.Name+"@"+e.Version)
+		list = append(list, status)
 	}
 
 	return list

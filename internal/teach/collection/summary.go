@@ -34,6 +34,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 		}
 	}
 	outcomes := map[assayv1.TestOutcome]int32{}
+	decisions := map[inspection.Truth]int32{}
 	good := map[string]bool{}
 	bad := map[string]bool{}
 	fitted := map[string]bool{}
@@ -41,6 +42,10 @@ func (r result) summary() *assayv1.CollectionSummary {
 		outcomes[im.outcome()]++
 		if im.fitted && im.item.Kind != inspection.TestUndecided {
 			fitted[im.item.Part] = true
+		}
+		if it := im.item; it.Use == "" && im.source == thresholds.SourceRecorded &&
+			it.Frame.Recipe == s.GetRecipe().GetName() {
+			decisions[it.Kind.Truth()]++
 		}
 		switch label := im.item.Kind.Truth(); {
 		case label == inspection.TruthUndecided:
@@ -52,6 +57,8 @@ func (r result) summary() *assayv1.CollectionSummary {
 		}
 	}
 	maps.DeleteFunc(bad, func(part string, _ bool) bool { return fitted[part] })
+	s.GoodDecisions = decisions[inspection.TruthGood]
+	s.BadDecisions = decisions[inspection.TruthDefective]
 	s.Pending = outcomes[assayv1.TestOutcome_TEST_OUTCOME_PENDING]
 	s.NotJudged = outcomes[assayv1.TestOutcome_TEST_OUTCOME_NOT_JUDGED]
 	s.GoodTeachingParts = proto.FromInt(len(good))

@@ -47,6 +47,8 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
 		RejectNotes: proto.MapSlice(p.RejectNotes, proto.FromProblem),
 		Classes:     p.Classes,
 		HiddenShare: p.Hidden,
+		Comparison:  p.Comparison,
+		Outliers:    p.Outliers,
 	}
 	if p.Model.Name != "" {
 		m.Model = proto.FromModelRef(p.Model)
@@ -59,7 +61,7 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
 			GoodParts:      int32(r.GoodParts),
 			FalseCalls:     int32(r.FalseCalls),
 			Boxes:          int32(r.Boxes),
-			Classifier:     r.Classifier,
+			DefectHead:     r.DefectHead,
 			Candidates:     proto.MapSlice(r.Choice.Candidates, fromTeachingCandidate),
 			PartsPerSecond: r.Choice.PartsPerSecond(),
 			Fallback:       string(r.Choice.Fallback),

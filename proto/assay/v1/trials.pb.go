@@ -478,10 +478,14 @@ type TryImageResponse struct {
 	// The drawings or suggested settings for each region that has a tool. They are returned only if the request sets
 	// `sketch` or `propose`.
 	Sketches []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
-	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has
+	// only those of its brightness.
 	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The recipe's tools, so that the client can show the names of their faults.
 	Tools map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty
+	// if the image could not be measured.
+	ImageLimits map[string]float64 `protobuf:"bytes,90,rep,name=image_limits,json=imageLimits,proto3" json:"image_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// If the request names a test item, the verdict by which CollectionService would count that image. It differs from
 	// the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than
 	// its confirmed defect.
@@ -571,6 +575,13 @@ func (x *TryImageResponse) GetTools() map[string]*Tool {
 	return nil
 }
 
+func (x *TryImageResponse) GetImageLimits() map[string]float64 {
+	if x != nil {
+		return x.ImageLimits
+	}
+	return nil
+}
+
 func (x *TryImageResponse) GetCountedVerdict() Verdict {
 	if x != nil {
 		return x.CountedVerdict
@@ -588,7 +599,8 @@ func (x *TryImageResponse) GetCountedLabel() Truth {
 // One number that a tool has measured in an image.
 type LimitReading struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for a number of the whole image, such as its mean brightness.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The name of a recorded value, or of another number that has limits, such as grey_outside.
 	Name   string  `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Number float64 `protobuf:"fixed64,3,opt,name=number,proto3" json:"number,omitempty"`
@@ -1199,7 +1211,8 @@ func (x *ProposeLimitsResponse) GetOutliers() []*LimitOutlier {
 // The new limits of one tool.
 type ProposedLimits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for the recipe's image limits, whose keys are in the section `image`.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0.
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// The indices of the images from which the values come.
@@ -1793,7 +1806,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x05\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1801,13 +1814,17 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
 	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\x122\n" +
 	"\breadings\x18\x1e \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12;\n" +
-	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12:\n" +
+	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12N\n" +
+	"\fimage_limits\x18Z \x03(\v2+.assay.v1.TryImageResponse.ImageLimitsEntryR\vimageLimits\x12:\n" +
 	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
 	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
-	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\"b\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a>\n" +
+	"\x10ImageLimitsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"b\n" +
 	"\fLimitReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -1905,7 +1922,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -1932,59 +1949,61 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*SketchMark)(nil),            // 22: assay.v1.SketchMark
 	nil,                           // 23: assay.v1.TryImageRequest.AnswersEntry
 	nil,                           // 24: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 25: assay.v1.ProposedLimits.SettingsEntry
-	(*TemplateFile)(nil),          // 26: assay.v1.TemplateFile
-	(*Optics)(nil),                // 27: assay.v1.Optics
-	(*Judgement)(nil),             // 28: assay.v1.Judgement
-	(*Region)(nil),                // 29: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
-	(Verdict)(0),                  // 31: assay.v1.Verdict
-	(Truth)(0),                    // 32: assay.v1.Truth
-	(*Box)(nil),                   // 33: assay.v1.Box
-	(*Point)(nil),                 // 34: assay.v1.Point
-	(*Tool)(nil),                  // 35: assay.v1.Tool
+	nil,                           // 25: assay.v1.TryImageResponse.ImageLimitsEntry
+	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 27: assay.v1.TemplateFile
+	(*Optics)(nil),                // 28: assay.v1.Optics
+	(*Judgement)(nil),             // 29: assay.v1.Judgement
+	(*Region)(nil),                // 30: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
+	(Verdict)(0),                  // 32: assay.v1.Verdict
+	(Truth)(0),                    // 33: assay.v1.Truth
+	(*Box)(nil),                   // 34: assay.v1.Box
+	(*Point)(nil),                 // 35: assay.v1.Point
+	(*Tool)(nil),                  // 36: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	26, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	27, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	27, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	28, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
 	23, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	28, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	29, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	30, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	27, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	29, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	30, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	31, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	28, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
 	19, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
 	24, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	31, // 13: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
-	32, // 14: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
-	0,  // 15: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 16: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
-	27, // 17: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
-	10, // 18: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
-	11, // 19: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
-	11, // 20: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
-	6,  // 21: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 22: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 23: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	15, // 24: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	16, // 25: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	25, // 26: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 27: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	33, // 28: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	22, // 29: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	20, // 30: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	21, // 31: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	22, // 32: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	34, // 33: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	35, // 34: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	25, // 13: assay.v1.TryImageResponse.image_limits:type_name -> assay.v1.TryImageResponse.ImageLimitsEntry
+	32, // 14: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	33, // 15: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	0,  // 16: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 17: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
+	28, // 18: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
+	10, // 19: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
+	11, // 20: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
+	11, // 21: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
+	6,  // 22: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 23: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	12, // 24: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	15, // 25: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	16, // 26: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	26, // 27: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 28: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	34, // 29: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	22, // 30: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	20, // 31: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	21, // 32: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	22, // 33: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	35, // 34: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	36, // 35: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -2003,7 +2022,7 @@ func file_assay_v1_trials_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -172,10 +172,14 @@ export const warnings = {
     `The thresholds of ${p.recipe} were set for an earlier model. Check them, and save them again.`,
   RISK_EMPTY_POCKET: (p: Params) =>
     `The check ${p.tool} can count an empty pocket as an object. Take the objects’ grey levels from the template.`,
+  RISK_MASTER_UNMEASURED: (p: Params) =>
+    `The check ${p.tool} passes no part until its master has been measured. Show the master’s image in the editor, and enter its true size.`,
   RISK_MIRROR_IMAGE: (p: Params) =>
     `The check ${p.tool} would pass the mirror image of a good part. Choose the side on which a good part has a positive value.`,
   CHALLENGE_PART_WITHOUT_VALUE: (p: Params) =>
     `The challenge part ${p.serial} could fail for dust, and so hide a check that misses its defect. State which value of this part must fail.`,
+  EJECTS_WITHOUT_IMAGE_LIMITS: (p: Params) =>
+    `${p.recipe} only ejects and has no image limit for the light, so a failed lamp would eject good parts unnoticed. Set the lowest brightness under Advanced.`,
   TOOL_AWAITS_KNOWN_PART: (p: Params) =>
     `A check of ${p.recipe} is not confirmed for one of its cameras. Take an image of a known good part, and confirm it at the station.`,
   BINDING_NOT_SAVED:

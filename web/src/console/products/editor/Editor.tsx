@@ -23,6 +23,7 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { useAdmittedExamples } from './imageLimits.ts'
 import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
@@ -172,6 +173,7 @@ export function Editor(props: Props) {
     ),
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
+  useAdmittedExamples(editing)
 
   const foot = (
     <div className="panel-foot">

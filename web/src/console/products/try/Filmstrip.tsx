@@ -34,6 +34,8 @@ export interface Judged {
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
+  /** The image's mean brightness, and the image limits that would suit it. */
+  light?: { mean: number; limits: TryImageResponse['imageLimits'] }
 }
 
 export type Judge = (
@@ -62,8 +64,8 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
         if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
         return undefined
       })
-      const judgement = response?.judgement
       signal.throwIfAborted()
+      const judgement = response?.judgement
       // oxlint-disable-next-line react/immutability -- a cache, whose growth setCount renders
       results.set(image, {
         image,
@@ -74,6 +76,9 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
         },
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
+        light: judgement?.imageStats
+          ? { mean: judgement.imageStats.mean, limits: response!.imageLimits }
+          : undefined,
       })
       setCount((n) => n + 1)
     }

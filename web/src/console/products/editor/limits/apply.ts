@@ -1,4 +1,5 @@
 import type { FittedSettings, ProposedLimits } from '../../../../wire.gen.ts'
+import { hasOtherScenes, updateImageLimits } from '../imageLimits.ts'
 import { addToolOrigin, setToolOrigin } from '../origin.ts'
 import { patchProposed, pathOfKey, setProposed } from '../proposal.ts'
 import { parseRecipe, type Recipe } from '../recipe.ts'
@@ -11,8 +12,11 @@ export function applySettings(yaml: string, { tool, patch }: FittedSettings): st
   return patchProposed(yaml, ['tools', tool, kind.name], JSON.parse(patch))
 }
 
-/** Writes one tool's new limits, which stay marked as proposed. `origins` has the origin of each measured image. */
+/** Writes the new limits of one tool or of the image, which stay marked as proposed. `origins` has the origin of each measured image. */
 export function applyLimits(yaml: string, limits: ProposedLimits, origins: string[]): string {
+  if (!limits.tool) {
+    return updateImageLimits(yaml, limits.settings, hasOtherScenes(parseRecipe(yaml)!))
+  }
   const tool = ['tools', limits.tool]
   const kind = kindOf(valueAt(parseRecipe(yaml), tool) as Recipe)
   if (!kind) return yaml
