@@ -14142,6 +14142,7 @@ components:
       properties:
         tool:
           type: string
+          description: It is empty for a number of the whole image, such as its mean brightness.
         name:
           type: string
           description: The name of a recorded value, or of another number that has limits, such as grey_outside.
@@ -16351,6 +16352,7 @@ components:
       properties:
         tool:
           type: string
+          description: It is empty for the recipe's image limits, whose keys are in the section `image`.
         settings:
           type: object
           additionalProperties:
@@ -20184,6 +20186,11 @@ components:
           items:
             type: string
           description: The values to which the names for "too_low" and "too_high" apply.
+        numberNames:
+          type: array
+          items:
+            type: string
+          description: The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -20194,6 +20201,7 @@ components:
         - setsSerial
         - faults
         - namedValues
+        - numberNames
     ToolValue:
       type: object
       properties:
@@ -20328,12 +20336,18 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/LimitReading'
-          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness.
         tools:
           type: object
           additionalProperties:
             $ref: '#/components/schemas/Tool'
           description: The recipe's tools, so that the client can show the names of their faults.
+        imageLimits:
+          type: object
+          additionalProperties:
+            type: number
+            format: double
+          description: The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured.
         countedVerdict:
           description: If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect.
           allOf:
@@ -20350,6 +20364,7 @@ components:
         - sketches
         - readings
         - tools
+        - imageLimits
         - countedVerdict
         - countedLabel
     UnconfirmedImage:

@@ -38,6 +38,12 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
   ]
   writeFileSync(good, await page.evaluate(drawCap, discs), 'base64')
   writeFileSync(empty, await page.evaluate(drawCap, discs.slice(0, 2)), 'base64')
+  const dim = node.path('dim.png')
+  const inHalfTheLight = discs.map(([radius, colour]): [number, string] => [
+    radius,
+    `color-mix(in srgb, ${colour}, black)`,
+  ])
+  writeFileSync(dim, await page.evaluate(drawCap, inHalfTheLight), 'base64')
   const at = (x: number, y: number) => placeOf(page, size, x, y)
   const numberIn = async (name: string) => Math.round(Number(await field(page, name).inputValue()))
   await page.goto(node.url)
@@ -50,6 +56,13 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
     await expect(canvas(page).locator('.shape[data-shape=draft]')).toBeVisible()
     await review.drag(await at(180, 120), await at(250, 120))
     await expect.poll(() => numberIn('Nominal')).toBe(140)
+  })
+
+  await test.step('the question about the faults covers no handle', async () => {
+    await expect(page.getByLabel('Call this check')).toBeVisible()
+    for (const handle of await canvas(page).locator('.handle').all()) {
+      await handle.click({ trial: true, timeout: 10_000 })
+    }
   })
 
   await test.step('the search and its profile are shown', async () => {
@@ -71,6 +84,8 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
     await expect(coverage).toContainText(/7\d\.\d+ %/)
     await field(page, 'Upper limit').fill('95')
     const seal = await at(160, 88)
+    await page.mouse.move(seal.x, seal.y)
+    await expect(canvas(page)).toContainText(/Hue 3°\sSaturation 79 %\sBrightness 192/)
     await page.mouse.click(seal.x, seal.y)
     await expect(coverage).toContainText(/2\d\.\d+ %/)
     await expect(field(page, 'Upper limit')).toHaveValue('95')
@@ -85,6 +100,34 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
   await expectVerdict(page, 'FAIL')
   await review.button(/^circle/).click()
   await expect(bar(page, 'Result of circle')).toContainText('Edge not found')
+
+  await test.step('a value can go to the PLC although this image lacks it', async () => {
+    await review.button('Advanced').click()
+    await page.getByLabel('PLC value 0').selectOption({ label: 'Centre X (circle)' })
+  })
+
+  await test.step('half the light is no fault of the part', async () => {
+    await tryFiles(page, dim)
+    await expectVerdict(page, 'UNDETERMINED')
+    await expect(panel(page).getByText(/too dark/i)).toBeVisible()
+    await field(page, 'Lowest brightness').scrollIntoViewIfNeeded()
+    await review.screenshot('editor-image-limits')
+  })
+})
+
+test('a product that only ejects is warned of until it has image limits', async ({ node }) => {
+  const file = node.path('cap.yaml')
+  const statusWith = async (limits: string, ...base: string[]) => {
+    writeFileSync(
+      file,
+      `{name: cap, budget: 1s, eject_only: true, image: {size: [320, 240]${limits}},
+        regions: [{name: seal, tool: seal, box: [0, 0, 99, 99]}], tools: {seal: {brightness: {min: 9}}}}`,
+    )
+    await node.cli(['recipes', 'apply', file, '--reason', 'a test', ...base])
+    return node.cli(['status'])
+  }
+  expect(await statusWith('')).toMatch(/WARNING.*only ejects and has no image limit/)
+  expect(await statusWith(', min_mean: 60', '--base', '1')).not.toContain('only ejects')
 })
 
 /** Runs in the page. Draws a bottle with a moulded step in its middle, and an amber drink of the same brightness. */

@@ -6286,6 +6286,7 @@ export interface components {
         };
         /** @description One number that a tool has measured in an image. */
         LimitReading: {
+            /** @description It is empty for a number of the whole image, such as its mean brightness. */
             tool: string;
             /** @description The name of a recorded value, or of another number that has limits, such as grey_outside. */
             name: string;
@@ -7440,6 +7441,7 @@ export interface components {
         };
         /** @description The new limits of one tool. */
         ProposedLimits: {
+            /** @description It is empty for the recipe's image limits, whose keys are in the section `image`. */
             tool: string;
             /** @description The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0. */
             settings: {
@@ -9630,6 +9632,8 @@ export interface components {
             };
             /** @description The values to which the names for "too_low" and "too_high" apply. */
             namedValues: string[];
+            /** @description The names of all numbers that the tool can measure. A recipe can send any of them to a PLC. */
+            numberNames: string[];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -9718,11 +9722,15 @@ export interface components {
             optics: components["schemas"]["Optics"] | null;
             /** @description The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`. */
             sketches: components["schemas"]["RegionSketch"][];
-            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none. */
+            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness. */
             readings: components["schemas"]["LimitReading"][];
             /** @description The recipe's tools, so that the client can show the names of their faults. */
             tools: {
                 [key: string]: components["schemas"]["Tool"];
+            };
+            /** @description The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured. */
+            imageLimits: {
+                [key: string]: number;
             };
             /** @description If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect. */
             countedVerdict: components["schemas"]["Verdict"];

@@ -278,7 +278,9 @@ type Tool struct {
 	// above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
 	Faults map[string]*FaultName `protobuf:"bytes,30,rep,name=faults,proto3" json:"faults,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The values to which the names for "too_low" and "too_high" apply.
-	NamedValues   []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
+	NamedValues []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
+	// The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
+	NumberNames   []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +367,13 @@ func (x *Tool) GetFaults() map[string]*FaultName {
 func (x *Tool) GetNamedValues() []string {
 	if x != nil {
 		return x.NamedValues
+	}
+	return nil
+}
+
+func (x *Tool) GetNumberNames() []string {
+	if x != nil {
+		return x.NumberNames
 	}
 	return nil
 }
@@ -1448,7 +1457,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x03\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
@@ -1458,7 +1467,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\vsets_serial\x18\x06 \x01(\bR\n" +
 	"setsSerial\x122\n" +
 	"\x06faults\x18\x1e \x03(\v2\x1a.assay.v1.Tool.FaultsEntryR\x06faults\x12!\n" +
-	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x1aO\n" +
+	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x12!\n" +
+	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1aN\n" +

@@ -105,7 +105,8 @@ export function useLimits() {
       fit.yaml,
     )
     const limited = response.tools.reduce((text, it) => applyLimits(text, it, origins), withOrigins)
-    const used = [...fit.images, ...response.tools.flatMap((it) => it.images)]
+    // An image stays an independent test if it has only set the wide limits of the light.
+    const used = [...fit.images, ...response.tools.flatMap((it) => (it.tool ? it.images : []))]
     const yaml = noteFitted(
       limited,
       used.map((i) => fit.labelled[i]),

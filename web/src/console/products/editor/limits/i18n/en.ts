@@ -40,7 +40,9 @@ export const en = {
   cleared: 'This image is good only because an operator cleared its call.',
   outlier: (value: string, number: number, low: number, high: number) =>
     `${value} is ${number}, but the other images have ${low} to ${high}.`,
+  imageLimits: 'the image limits',
   readings: byValue({
+    image_mean: 'Brightness of the image',
     grey: 'Grey level',
     grey_inside: 'Grey level inside',
     grey_outside: 'Grey level outside',

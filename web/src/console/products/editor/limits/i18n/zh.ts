@@ -35,7 +35,9 @@ export const zh: typeof en = {
   include: '纳入',
   cleared: '此图像只因操作员判为误报才算作良品。',
   outlier: (value, number, low, high) => `${value}为 ${number}，而其他图像为 ${low} 至 ${high}。`,
+  imageLimits: '图像限值',
   readings: {
+    image_mean: '图像亮度',
     grey: '灰度',
     grey_inside: '内侧灰度',
     grey_outside: '外侧灰度',
