@@ -122,8 +122,8 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
     const { draft } = await call('GET /v1/drafts/{id}', { path })
     const body = { by: operator, reason: `new product, ${draft!.reason}` }
     try {
-      await releaseWith(consent, (override) =>
-        longCall('POST /v1/drafts/{id}/release', { path, body: { ...body, override } }),
+      await releaseWith(consent, (waiver) =>
+        longCall('POST /v1/drafts/{id}/release', { path, body: { ...body, ...waiver } }),
       )
     } catch (error) {
       if (gateErrorOf(error)) await call('POST /v1/drafts/{id}/discard', { path, body })
