@@ -94,6 +94,8 @@ type Recipe struct {
 	// Replaces optionally names an older recipe. This recipe inherits the older recipe's release rule and test images,
 	// and the bindings of unchanged constants.
 	Replaces string
+	// FittedTo contains the ShortID of each labelled image that has chosen settings or limits of the recipe.
+	FittedTo []string
 
 	// OnlyStated makes tools check a printed lot, serial or date only if the frame supplies the expected value. It is
 	// set for test images, which often lack these values.
@@ -131,6 +133,8 @@ type RecipeChange struct {
 	Base       int
 	By, Reason string
 	Override   bool // Override asks to make the change even if the release checks object. See draft.ReleaseRequest.
+	// Accept names the bad images that the change may newly miss. See draft.ReleaseRequest.
+	Accept []string
 }
 
 // RecipeRequest asks to roll a recipe back, or to take it out of use.

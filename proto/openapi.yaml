@@ -6517,6 +6517,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Try image
+  /v1/recipes/fit:
+    post:
+      tags:
+        - Trials
+      description: Tries other settings for what an edited recipe marks as proposed, such as the edge that calipers take, and returns those that do better on the labelled images. Nothing is saved.
+      operationId: fitSettings
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/FitSettingsForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FitSettingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Fit settings
   /v1/recipes/limits:
     post:
       tags:
@@ -11222,7 +11260,7 @@ components:
           format: int32
         independentBadParts:
           type: integer
-          description: The number of bad parts that a person chose without a model's help, whatever their use.
+          description: The number of bad parts that a person chose without a model's help, whatever their use. A part whose image has chosen the recipe's settings does not count.
           format: int32
         toCollect:
           type: integer
@@ -11265,6 +11303,11 @@ components:
           type: integer
           description: The same for bad images.
           format: int32
+        mistakes:
+          allOf:
+            - $ref: '#/components/schemas/Mistakes'
+          description: The mistakes on all labelled images, whatever their source.
+          nullable: true
       description: How one version of a product does on the whole collection.
       required:
         - recipe
@@ -11287,6 +11330,7 @@ components:
         - notes
         - goodDecisions
         - badDecisions
+        - mistakes
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -12397,6 +12441,112 @@ components:
       description: Says whether the first admin account still needs to be created.
       required:
         - needed
+    FitOutcome:
+      type: object
+      properties:
+        unmeasuredGood:
+          type: integer
+          description: The number of good images in which the tool finds nothing to measure.
+          format: int32
+        stoppedGood:
+          type: integer
+          description: The number of good images that the tool stops, including the unmeasured ones.
+          format: int32
+        stoppedBad:
+          type: integer
+          description: The number of bad images that the tool stops.
+          format: int32
+        escapes:
+          type: integer
+          description: The number of bad images that pass the whole product.
+          format: int32
+      description: How one tool's settings did on the images that chose them.
+      required:
+        - unmeasuredGood
+        - stoppedGood
+        - stoppedBad
+        - escapes
+    FitSettingsForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/FitSettingsRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+        image:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample.
+    FitSettingsRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/LabelledImage'
+          description: The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large.
+        testSet:
+          type: string
+          description: The test set that contains the images' items.
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: The camera and calibration to assume for files, as in TryImageRequest.
+    FitSettingsResponse:
+      type: object
+      properties:
+        tools:
+          type: array
+          items:
+            $ref: '#/components/schemas/FittedSettings'
+          description: One entry for each tool for which the images have shown better settings than the present ones.
+        images:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`.
+        shortIds:
+          type: array
+          items:
+            type: string
+          description: The short id of each image of the request. It is empty for a file that cannot be read.
+      required:
+        - tools
+        - images
+        - shortIds
+    FittedSettings:
+      type: object
+      properties:
+        tool:
+          type: string
+        patch:
+          type: string
+          description: The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send a ProposeLimitsRequest next.
+        before:
+          allOf:
+            - $ref: '#/components/schemas/FitOutcome'
+          description: How the present settings did, after they had got limits from the good images.
+          nullable: true
+        after:
+          allOf:
+            - $ref: '#/components/schemas/FitOutcome'
+          description: How the chosen settings did.
+          nullable: true
+      description: The settings that the labelled images have chosen for one tool.
+      required:
+        - tool
+        - patch
+        - before
+        - after
     ForgetCameraRequest:
       type: object
       properties:
@@ -13905,6 +14055,27 @@ components:
         - revoked
         - by
         - at
+    LabelledImage:
+      type: object
+      properties:
+        item:
+          type: string
+          description: The id of an image in the request's test set.
+        result:
+          type: string
+          description: The id of a recorded result.
+        bad:
+          type: boolean
+          description: The image shows a bad part. Otherwise, it shows a good part.
+        view:
+          type: string
+          description: The side of the part that the image shows, unless its frame has stated one.
+        reference:
+          type: string
+        cleared:
+          type: boolean
+          description: The image is good only because an operator cleared its calls, so it chooses nothing.
+      description: One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file.
     LastPart:
       type: object
       properties:
@@ -13971,6 +14142,7 @@ components:
       properties:
         tool:
           type: string
+          description: It is empty for a number of the whole image, such as its mean brightness.
         name:
           type: string
           description: The name of a recorded value, or of another number that has limits, such as grey_outside.
@@ -14803,6 +14975,49 @@ components:
       required:
         - ownBytes
         - sharedBytes
+    Mistakes:
+      type: object
+      properties:
+        bad:
+          type: integer
+          format: int32
+        missed:
+          type: integer
+          description: The number of bad images with the outcome MISSED.
+          format: int32
+        good:
+          type: integer
+          format: int32
+        falseCalls:
+          type: integer
+          description: The number of good images that do not pass, including those that the recipe refuses.
+          format: int32
+        pending:
+          type: integer
+          description: The number of labelled images that still wait for their test.
+          format: int32
+        fitted:
+          type: integer
+          description: The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+          format: int32
+        taught:
+          type: integer
+          description: The number of counted images whose part a model was taught from.
+          format: int32
+        badFromLine:
+          type: integer
+          description: The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+          format: int32
+      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`.
+      required:
+        - bad
+        - missed
+        - good
+        - falseCalls
+        - pending
+        - fitted
+        - taught
+        - badFromLine
     ModbusLink:
       type: object
       properties:
@@ -15134,7 +15349,12 @@ components:
           type: array
           items:
             type: string
-          description: The ids of the test set's images whose defects would pass. Empty if the objection has another cause.
+          description: The ids of the test set's images whose defects would pass. Empty if the objection has another cause. Unless `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names.
+        itemNames:
+          type: array
+          items:
+            type: string
+          description: The serial or the file name of each of `items`, in the same order.
       description: One reason why a proposed change may not go into production.
       required:
         - recipe
@@ -15146,6 +15366,7 @@ components:
         - testSet
         - problem
         - items
+        - itemNames
     ObjectionCause:
       description: |-
         - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -16131,6 +16352,7 @@ components:
       properties:
         tool:
           type: string
+          description: It is empty for the recipe's image limits, whose keys are in the section `image`.
         settings:
           type: object
           additionalProperties:
@@ -16346,6 +16568,11 @@ components:
         ejectOnly:
           type: boolean
           description: True if frames that fail for a called defect stay out of the review queue.
+        classifierClasses:
+          type: array
+          items:
+            type: string
+          description: The names of the classes into which the recipe's classifiers sort.
       description: One recipe at its current revision.
       required:
         - ref
@@ -16369,6 +16596,7 @@ components:
         - noun
         - number
         - ejectOnly
+        - classifierClasses
     RecipeProblem:
       type: object
       properties:
@@ -16748,6 +16976,11 @@ components:
         override:
           type: boolean
           description: Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section.
+        accept:
+          type: array
+          items:
+            type: string
+          description: The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed.
     ReleaseDraftResponse:
       type: object
       properties:
@@ -17229,6 +17462,10 @@ components:
           $ref: '#/components/schemas/ReplayLatency'
         baselineLatency:
           $ref: '#/components/schemas/ReplayLatency'
+        fittedImages:
+          type: integer
+          description: The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
+          format: int32
       description: The outcome of a replay. All counts are numbers of images.
       required:
         - images
@@ -17241,6 +17478,7 @@ components:
         - all
         - draftLatency
         - baselineLatency
+        - fittedImages
     ReplayScore:
       type: object
       properties:
@@ -17786,6 +18024,11 @@ components:
         draft:
           type: string
           description: The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released.
+        accept:
+          type: array
+          items:
+            type: string
+          description: The bad images that the change may newly miss, as in ReleaseDraftRequest.
       required:
         - digest
         - class
@@ -19943,6 +20186,11 @@ components:
           items:
             type: string
           description: The values to which the names for "too_low" and "too_high" apply.
+        numberNames:
+          type: array
+          items:
+            type: string
+          description: The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -19953,6 +20201,7 @@ components:
         - setsSerial
         - faults
         - namedValues
+        - numberNames
     ToolValue:
       type: object
       properties:
@@ -20087,12 +20336,26 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/LimitReading'
-          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness.
         tools:
           type: object
           additionalProperties:
             $ref: '#/components/schemas/Tool'
           description: The recipe's tools, so that the client can show the names of their faults.
+        imageLimits:
+          type: object
+          additionalProperties:
+            type: number
+            format: double
+          description: The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured.
+        countedVerdict:
+          description: If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        countedLabel:
+          description: The label that the image had for counted_verdict, which no longer holds once the label changes.
+          allOf:
+            - $ref: '#/components/schemas/Truth'
       required:
         - judgement
         - regions
@@ -20101,6 +20364,9 @@ components:
         - sketches
         - readings
         - tools
+        - imageLimits
+        - countedVerdict
+        - countedLabel
     UnconfirmedImage:
       type: object
       properties:

@@ -115,6 +115,10 @@ type Schema struct {
 	// The name of an earlier recipe whose release rule and test sets this recipe inherits. Constants that are
 	// unchanged also keep their [bindings](../how-to/known-part.md#where-a-constant-holds). Default: none.
 	Replaces string `yaml:"replaces"`
+	// The labelled images that have [chosen settings or limits](../how-to/limits.md#counts-from-the-same-images) of the
+	// recipe. The editor writes this key. It affects no verdict, but these images are no independent defects. Values: a
+	// list of image ids, each shortened to its first and last six characters. Default: none.
+	FittedTo []string `yaml:"fitted_to"`
 	// A recurring test of each station with known good and bad parts. This section lists the parts and says when the
 	// test is due.
 	Challenge challengeKeys `yaml:"challenge"`
@@ -212,6 +216,9 @@ type imageKeys struct {
 	MinSharpness float64 `yaml:"min_sharpness"`
 	// Refuse an image that is identical to the previous image from the same camera. The comparison ignores metadata.
 	RefuseRepeated bool `yaml:"refuse_repeated"`
+	// The limits that the recipe editor proposed from good images. The editor may change a limit again while it still has
+	// the value listed here. This key does not affect verdicts. Values: `key: value` lines. Default: none.
+	Proposed any `yaml:"proposed"`
 }
 
 type tilingKeys struct {

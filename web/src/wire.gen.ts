@@ -2414,6 +2414,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/fit": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Fit settings
+         * @description Tries other settings for what an edited recipe marks as proposed, such as the edge that calipers take, and returns those that do better on the labelled images. Nothing is saved.
+         */
+        post: operations["fitSettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes/limits": {
         parameters: {
             query?: never;
@@ -4729,7 +4749,7 @@ export interface components {
             goodTeachingParts: number;
             /**
              * Format: int32
-             * @description The number of bad parts that a person chose without a model's help, whatever their use.
+             * @description The number of bad parts that a person chose without a model's help, whatever their use. A part whose image has chosen the recipe's settings does not count.
              */
             independentBadParts: number;
             /**
@@ -4769,6 +4789,8 @@ export interface components {
              * @description The same for bad images.
              */
             badDecisions: number;
+            /** @description The mistakes on all labelled images, whatever their source. */
+            mistakes: components["schemas"]["Mistakes"] | null;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -5358,6 +5380,63 @@ export interface components {
         FirstAdmin: {
             /** @description True if there has never been an account or an admin. The first account can then be created with the node's one-time link. */
             needed: boolean;
+        };
+        /** @description How one tool's settings did on the images that chose them. */
+        FitOutcome: {
+            /**
+             * Format: int32
+             * @description The number of good images in which the tool finds nothing to measure.
+             */
+            unmeasuredGood: number;
+            /**
+             * Format: int32
+             * @description The number of good images that the tool stops, including the unmeasured ones.
+             */
+            stoppedGood: number;
+            /**
+             * Format: int32
+             * @description The number of bad images that the tool stops.
+             */
+            stoppedBad: number;
+            /**
+             * Format: int32
+             * @description The number of bad images that pass the whole product.
+             */
+            escapes: number;
+        };
+        FitSettingsForm: {
+            request?: components["schemas"]["FitSettingsRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+            /** @description JPEG, PNG, BMP, TIFF, PGM or PPM files with 8 bits a sample. */
+            image?: string[];
+        };
+        FitSettingsRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large. */
+            images?: components["schemas"]["LabelledImage"][];
+            /** @description The test set that contains the images' items. */
+            testSet?: string;
+            /** @description The camera and calibration to assume for files, as in TryImageRequest. */
+            optics?: components["schemas"]["Optics"];
+        };
+        FitSettingsResponse: {
+            /** @description One entry for each tool for which the images have shown better settings than the present ones. */
+            tools: components["schemas"]["FittedSettings"][];
+            /** @description The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`. */
+            images: number[];
+            /** @description The short id of each image of the request. It is empty for a file that cannot be read. */
+            shortIds: string[];
+        };
+        /** @description The settings that the labelled images have chosen for one tool. */
+        FittedSettings: {
+            tool: string;
+            /** @description The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send a ProposeLimitsRequest next. */
+            patch: string;
+            /** @description How the present settings did, after they had got limits from the good images. */
+            before: components["schemas"]["FitOutcome"] | null;
+            /** @description How the chosen settings did. */
+            after: components["schemas"]["FitOutcome"] | null;
         };
         ForgetCameraRequest: {
             line?: string;
@@ -6156,6 +6235,20 @@ export interface components {
             /** Format: date-time */
             at: string | null;
         };
+        /** @description One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file. */
+        LabelledImage: {
+            /** @description The id of an image in the request's test set. */
+            item?: string;
+            /** @description The id of a recorded result. */
+            result?: string;
+            /** @description The image shows a bad part. Otherwise, it shows a good part. */
+            bad?: boolean;
+            /** @description The side of the part that the image shows, unless its frame has stated one. */
+            view?: string;
+            reference?: string;
+            /** @description The image is good only because an operator cleared its calls, so it chooses nothing. */
+            cleared?: boolean;
+        };
         LastPart: {
             /** @description True if the part may pass. The interlock must allow it, the PLC must not have received NG for it, and the station must be ready. */
             ok: boolean;
@@ -6193,6 +6286,7 @@ export interface components {
         };
         /** @description One number that a tool has measured in an image. */
         LimitReading: {
+            /** @description It is empty for a number of the whole image, such as its mean brightness. */
             tool: string;
             /** @description The name of a recorded value, or of another number that has limits, such as grey_outside. */
             name: string;
@@ -6575,6 +6669,43 @@ export interface components {
              */
             sharedBytes: string;
         };
+        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`. */
+        Mistakes: {
+            /** Format: int32 */
+            bad: number;
+            /**
+             * Format: int32
+             * @description The number of bad images with the outcome MISSED.
+             */
+            missed: number;
+            /** Format: int32 */
+            good: number;
+            /**
+             * Format: int32
+             * @description The number of good images that do not pass, including those that the recipe refuses.
+             */
+            falseCalls: number;
+            /**
+             * Format: int32
+             * @description The number of labelled images that still wait for their test.
+             */
+            pending: number;
+            /**
+             * Format: int32
+             * @description The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+             */
+            fitted: number;
+            /**
+             * Format: int32
+             * @description The number of counted images whose part a model was taught from.
+             */
+            taught: number;
+            /**
+             * Format: int32
+             * @description The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+             */
+            badFromLine: number;
+        };
         /** @description The state of the link to the PLC that sends a station's inspection requests. */
         ModbusLink: {
             /** @description The IP address of a Modbus client, or the name of another controller. */
@@ -6751,8 +6882,10 @@ export interface components {
             testSet: string;
             /** @description The code and the parameters of `text`. The code is more specific than `cause`. */
             problem: components["schemas"]["Problem"] | null;
-            /** @description The ids of the test set's images whose defects would pass. Empty if the objection has another cause. */
+            /** @description The ids of the test set's images whose defects would pass. Empty if the objection has another cause. Unless `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names. */
             items: string[];
+            /** @description The serial or the file name of each of `items`, in the same order. */
+            itemNames: string[];
         };
         /**
          * @description - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -7308,6 +7441,7 @@ export interface components {
         };
         /** @description The new limits of one tool. */
         ProposedLimits: {
+            /** @description It is empty for the recipe's image limits, whose keys are in the section `image`. */
             tool: string;
             /** @description The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0. */
             settings: {
@@ -7429,6 +7563,8 @@ export interface components {
             number: number;
             /** @description True if frames that fail for a called defect stay out of the review queue. */
             ejectOnly: boolean;
+            /** @description The names of the classes into which the recipe's classifiers sort. */
+            classifierClasses: string[];
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {
@@ -7650,6 +7786,8 @@ export interface components {
             reason?: string;
             /** @description Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section. */
             override?: boolean;
+            /** @description The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed. */
+            accept?: string[];
         };
         ReleaseDraftResponse: {
             /** @description The recipe revisions that became active. This list and `models` are empty if the draft changed nothing. */
@@ -7904,6 +8042,11 @@ export interface components {
             all: components["schemas"]["ReplayComparison"];
             draftLatency: components["schemas"]["ReplayLatency"];
             baselineLatency: components["schemas"]["ReplayLatency"];
+            /**
+             * Format: int32
+             * @description The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
+             */
+            fittedImages: number;
         };
         /** @description The errors that one recipe and model made on the tested images. Rates have exact 95 % confidence intervals (Clopper-Pearson). */
         ReplayScore: {
@@ -8215,6 +8358,8 @@ export interface components {
             override?: boolean;
             /** @description The id of a draft to change instead of the active revision. A new draft then replaces it, and nothing is released. */
             draft?: string;
+            /** @description The bad images that the change may newly miss, as in ReleaseDraftRequest. */
+            accept?: string[];
         };
         SaveThresholdsResponse: {
             /**
@@ -9487,6 +9632,8 @@ export interface components {
             };
             /** @description The values to which the names for "too_low" and "too_high" apply. */
             namedValues: string[];
+            /** @description The names of all numbers that the tool can measure. A recipe can send any of them to a PLC. */
+            numberNames: string[];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -9575,12 +9722,20 @@ export interface components {
             optics: components["schemas"]["Optics"] | null;
             /** @description The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`. */
             sketches: components["schemas"]["RegionSketch"][];
-            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none. */
+            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness. */
             readings: components["schemas"]["LimitReading"][];
             /** @description The recipe's tools, so that the client can show the names of their faults. */
             tools: {
                 [key: string]: components["schemas"]["Tool"];
             };
+            /** @description The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured. */
+            imageLimits: {
+                [key: string]: number;
+            };
+            /** @description If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect. */
+            countedVerdict: components["schemas"]["Verdict"];
+            /** @description The label that the image had for counted_verdict, which no longer holds once the label changes. */
+            countedLabel: components["schemas"]["Truth"];
         };
         /** @description An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of each camera and view is listed. */
         UnconfirmedImage: {
@@ -10055,6 +10210,11 @@ export type FindPartRequest = components['schemas']['FindPartRequest'];
 export type FindPartResponse = components['schemas']['FindPartResponse'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type FitOutcome = components['schemas']['FitOutcome'];
+export type FitSettingsForm = components['schemas']['FitSettingsForm'];
+export type FitSettingsRequest = components['schemas']['FitSettingsRequest'];
+export type FitSettingsResponse = components['schemas']['FitSettingsResponse'];
+export type FittedSettings = components['schemas']['FittedSettings'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
 export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse'];
 export type ForgetRequest = components['schemas']['ForgetRequest'];
@@ -10110,6 +10270,7 @@ export type IssueCertificateResponse = components['schemas']['IssueCertificateRe
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
+export type LabelledImage = components['schemas']['LabelledImage'];
 export type LastPart = components['schemas']['LastPart'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
 export type LimitReading = components['schemas']['LimitReading'];
@@ -10166,6 +10327,7 @@ export type MeasuredImage = components['schemas']['MeasuredImage'];
 export type Member = components['schemas']['Member'];
 export type Memory = components['schemas']['Memory'];
 export type MemoryCost = components['schemas']['MemoryCost'];
+export type Mistakes = components['schemas']['Mistakes'];
 export type ModbusLink = components['schemas']['ModbusLink'];
 export type ModeChange = components['schemas']['ModeChange'];
 export type Model = components['schemas']['Model'];
@@ -15505,6 +15667,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    fitSettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["FitSettingsForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FitSettingsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -100,3 +100,15 @@ test.each([
   const changes = describeChanges({ yaml: washer, templates: [] }, { yaml, templates: [] }, words)
   expect(changes.map(({ text }) => text)).toEqual(sentences)
 })
+
+test('a caliper’s threshold has the editor’s word, and the marks of image limits are no change', () => {
+  const version = (n: number) => ({
+    yaml: `{image: {min_contrast: ${n}, proposed: {min_mean: ${n}}},
+      tools: {level: {gauge: {caliper: {min_contrast: ${n}}}}}}`,
+    templates: [],
+  })
+  expect(describeChanges(version(20), version(30), words).map(({ text }) => text)).toEqual([
+    'image: lowest contrast 20 → 30',
+    'level, calipers: threshold 20 → 30',
+  ])
+})

@@ -104,8 +104,12 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if err != nil {
 		return err
 	}
+	if n := p.GetFittedImages(); n > 0 {
+		fmt.Fprintf(out, "\nImages that chose the recipe's settings: %d. Expect more mistakes on new parts.\n", n)
+	}
 	if p.GetAll().GetDraft().GetEscapes().GetOf() == 0 {
-		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned.\n"+
+		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned, "+
+			"and that chose no settings.\n"+
 			"Add a folder of bad samples with 'assay testsets add', and replay that set.")
 	}
 	if p.GetDraftLatency().GetImages() > 0 {
@@ -152,9 +156,9 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 // than returned, because the rest of the report is still useful.
 func (s *session) printCheck(ctx context.Context, draft string) {
 	out := s.app.Out
-	ctx, cancel := cli.CallContext(ctx)
+	call, cancel := cli.CallContext(ctx)
 	defer cancel()
-	check, err := assayv1.NewDraftServiceClient(s.conn).CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: draft})
+	check, err := assayv1.NewDraftServiceClient(s.conn).CheckDraft(call, &assayv1.CheckDraftRequest{Id: draft})
 	pending := cli.Sanitize(strings.Join(check.GetPendingTestSets(), ", "))
 	switch {
 	case err != nil:
@@ -179,6 +183,7 @@ func (s *session) printCheck(ctx context.Context, draft string) {
 	if pending != "" {
 		fmt.Fprintf(out, "  a release first replays these test sets: %s\n", pending)
 	}
+	cli.PrintTradeOff(ctx, out, s.conn, draft, check.GetObjections())
 	if remedy := check.GetRemedy(); remedy != "" {
 		fmt.Fprintf(out, "Next: %s\n", cli.OneLine(remedy))
 		return

@@ -23,7 +23,7 @@ func (c *Catalog) ApplyRecipe(
 	if err != nil {
 		return active, false, err
 	}
-	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
+	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override, Accept: req.Accept}
 	added, err := c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: request})
 	if len(added) > 0 {
 		return added[0], true, nil

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -120,6 +121,11 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	if st.Revision.Number != 0 {
 		out.Revision = proto.FromRevision(st.Revision)
 	}
+	for _, tool := range r.ModelTools() {
+		for _, class := range cmp.Or(r.Tool(tool).Classifier, &inspection.ClassifierRules{}).Classes {
+			out.ClassifierClasses = append(out.ClassifierClasses, class.Name)
+		}
+	}
 	for _, g := range r.Regions {
 		region := &assayv1.Region{
 			Name:    g.Name,
@@ -148,6 +154,7 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
 			Faults:        fromFaults(t.Faults),
 			NamedValues:   t.NamedValues(),
+			NumberNames:   t.NumberNames(),
 		}
 	}
 	return tools

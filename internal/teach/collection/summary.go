@@ -20,6 +20,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Model:       proto.FromModelRef(r.version.Model),
 		Images:      proto.FromInt(len(r.images)),
 		Counts:      countBySource(r.parts()),
+		Mistakes:    r.mistakes(),
 		Problem:     r.problem,
 		Relabelled:  r.relabelled(),
 		RefusedGood: proto.FromInt(len(r.refused(inspection.TruthGood))),
@@ -36,8 +37,12 @@ func (r result) summary() *assayv1.CollectionSummary {
 	decisions := map[inspection.Truth]int32{}
 	good := map[string]bool{}
 	bad := map[string]bool{}
+	fitted := map[string]bool{}
 	for _, im := range r.images {
 		outcomes[im.outcome()]++
+		if im.fitted && im.item.Kind != inspection.TestUndecided {
+			fitted[im.item.Part] = true
+		}
 		if it := im.item; it.Use == "" && im.source == thresholds.SourceRecorded &&
 			it.Frame.Recipe == s.GetRecipe().GetName() {
 			decisions[it.Kind.Truth()]++
@@ -51,6 +56,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 			bad[im.item.Part] = true
 		}
 	}
+	maps.DeleteFunc(bad, func(part string, _ bool) bool { return fitted[part] })
 	s.GoodDecisions = decisions[inspection.TruthGood]
 	s.BadDecisions = decisions[inspection.TruthDefective]
 	s.Pending = outcomes[assayv1.TestOutcome_TEST_OUTCOME_PENDING]

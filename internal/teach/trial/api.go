@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
@@ -30,6 +31,7 @@ func (s *Service) mount(host *api.Host) {
 	slow := func(pattern string, next http.Handler) { h.HTTP.Handle(pattern, httpjson.LongRunning(h.Errors, next)) }
 	slow("POST /v1/recipes/check", api.WithForm(h.Errors, 0, h.check))
 	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
+	slow("POST /v1/recipes/fit", api.WithForm(h.Errors, h.MaxImageBytes, h.fitSettings))
 	slow("POST /v1/recipes/limits", api.WithForm(h.Errors, 0, h.proposeLimits))
 	slow("POST /v1/part-box", api.WithForm(h.Errors, h.MaxImageBytes, h.findPart))
 	slow("POST /v1/images/png", http.HandlerFunc(h.handleConvert))
@@ -171,6 +173,20 @@ func (s *Service) Answer(
 		Tools:     shown.GetTools(),
 		Budget:    shown.GetBudget(),
 		Optics:    proto.FromOptics(frame.Optics()),
+
+		ImageLimits: autolimit.FirstImageLimits(j.Facts),
+	}
+	if m.GetItem() != "" {
+		it, err := s.deps.Sets.Item(ctx, m.GetTestSet(), m.GetItem())
+		if err != nil {
+			return nil, err
+		}
+		verdict, err := s.deps.CountedVerdict(judgedBy, it, j)
+		if err != nil {
+			return nil, err
+		}
+		resp.CountedVerdict = assayv1.Verdict(verdict)
+		resp.CountedLabel = proto.EnumByName[assayv1.Truth](it.Kind.Truth())
 	}
 	if m.GetReadings() {
 		resp.Readings = proto.MapSlice(readingsOf(judgedBy, j, seen), fromReading)

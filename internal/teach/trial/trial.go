@@ -46,12 +46,18 @@ type Deps struct {
 	Calibration func(r *inspection.Recipe, f *inspection.Frame, received time.Time) int
 	// WouldStop returns the cameras that would need a known part if recipe r became active.
 	WouldStop func(ctx context.Context, r *inspection.Recipe) ([]string, error)
+	// CountedVerdict is collection.CountedVerdict, which this package cannot import.
+	CountedVerdict VerdictCounter
 }
+
+// VerdictCounter returns the verdict by which a collection's test would count an image, given its judgement by a recipe.
+type VerdictCounter func(*inspection.Recipe, inspection.TestItem, inspection.Judgement) (inspection.Verdict, error)
 
 // Service lets the recipe editor test unsaved recipes. It is safe for concurrent use.
 type Service struct {
 	deps    Deps
 	running chan struct{} // running is a semaphore that admits maxRunning requests at a time.
+	fitting chan struct{} // fitting admits one request to fit settings, because each keeps many decoded images.
 
 	mu     sync.Mutex
 	unload func() // unloads the last tried recipe; nil if none is loaded
@@ -60,7 +66,7 @@ type Service struct {
 
 // New returns a service. Close it before the engine.
 func New(deps Deps) *Service {
-	return &Service{deps: deps, running: make(chan struct{}, maxRunning)}
+	return &Service{deps: deps, running: make(chan struct{}, maxRunning), fitting: make(chan struct{}, 1)}
 }
 
 // Close unloads the last tried recipe. No other call may be in progress.

@@ -295,7 +295,8 @@ type CollectionSummary struct {
 	Advice []Advice `protobuf:"varint,8,rep,packed,name=advice,proto3,enum=assay.v1.Advice" json:"advice,omitempty"`
 	// The number of good parts that are used for teaching.
 	GoodTeachingParts int32 `protobuf:"varint,9,opt,name=good_teaching_parts,json=goodTeachingParts,proto3" json:"good_teaching_parts,omitempty"`
-	// The number of bad parts that a person chose without a model's help, whatever their use.
+	// The number of bad parts that a person chose without a model's help, whatever their use. A part whose image has
+	// chosen the recipe's settings does not count.
 	IndependentBadParts int32 `protobuf:"varint,10,opt,name=independent_bad_parts,json=independentBadParts,proto3" json:"independent_bad_parts,omitempty"`
 	// The number of production frames that CollectImages has yet to add.
 	ToCollect int32 `protobuf:"varint,11,opt,name=to_collect,json=toCollect,proto3" json:"to_collect,omitempty"`
@@ -318,7 +319,9 @@ type CollectionSummary struct {
 	// The number of good images that operators have decided, that have no use, and that the version has not learned.
 	GoodDecisions int32 `protobuf:"varint,60,opt,name=good_decisions,json=goodDecisions,proto3" json:"good_decisions,omitempty"`
 	// The same for bad images.
-	BadDecisions  int32 `protobuf:"varint,61,opt,name=bad_decisions,json=badDecisions,proto3" json:"bad_decisions,omitempty"`
+	BadDecisions int32 `protobuf:"varint,61,opt,name=bad_decisions,json=badDecisions,proto3" json:"bad_decisions,omitempty"`
+	// The mistakes on all labelled images, whatever their source.
+	Mistakes      *Mistakes `protobuf:"bytes,100,opt,name=mistakes,proto3" json:"mistakes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -493,6 +496,121 @@ func (x *CollectionSummary) GetBadDecisions() int32 {
 	return 0
 }
 
+func (x *CollectionSummary) GetMistakes() *Mistakes {
+	if x != nil {
+		return x.Mistakes
+	}
+	return nil
+}
+
+// Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image
+// that is gone or still waits for its test is in neither `bad` nor `good`.
+type Mistakes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Bad   int32                  `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`
+	// The number of bad images with the outcome MISSED.
+	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
+	Good   int32 `protobuf:"varint,3,opt,name=good,proto3" json:"good,omitempty"`
+	// The number of good images that do not pass, including those that the recipe refuses.
+	FalseCalls int32 `protobuf:"varint,4,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// The number of labelled images that still wait for their test.
+	Pending int32 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
+	// The number of counted images that chose the recipe's settings or limits. New parts may do worse than these.
+	Fitted int32 `protobuf:"varint,6,opt,name=fitted,proto3" json:"fitted,omitempty"`
+	// The number of counted images whose part a model was taught from.
+	Taught int32 `protobuf:"varint,7,opt,name=taught,proto3" json:"taught,omitempty"`
+	// The number of counted bad images that come from production. They are mostly the defects that are easy to find.
+	BadFromLine   int32 `protobuf:"varint,8,opt,name=bad_from_line,json=badFromLine,proto3" json:"bad_from_line,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Mistakes) Reset() {
+	*x = Mistakes{}
+	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Mistakes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Mistakes) ProtoMessage() {}
+
+func (x *Mistakes) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Mistakes.ProtoReflect.Descriptor instead.
+func (*Mistakes) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Mistakes) GetBad() int32 {
+	if x != nil {
+		return x.Bad
+	}
+	return 0
+}
+
+func (x *Mistakes) GetMissed() int32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *Mistakes) GetGood() int32 {
+	if x != nil {
+		return x.Good
+	}
+	return 0
+}
+
+func (x *Mistakes) GetFalseCalls() int32 {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return 0
+}
+
+func (x *Mistakes) GetPending() int32 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Mistakes) GetFitted() int32 {
+	if x != nil {
+		return x.Fitted
+	}
+	return 0
+}
+
+func (x *Mistakes) GetTaught() int32 {
+	if x != nil {
+		return x.Taught
+	}
+	return 0
+}
+
+func (x *Mistakes) GetBadFromLine() int32 {
+	if x != nil {
+		return x.BadFromLine
+	}
+	return 0
+}
+
 // Counts the judged physical parts of one source.
 type SourceCounts struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -509,7 +627,7 @@ type SourceCounts struct {
 
 func (x *SourceCounts) Reset() {
 	*x = SourceCounts{}
-	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	mi := &file_assay_v1_collections_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -521,7 +639,7 @@ func (x *SourceCounts) String() string {
 func (*SourceCounts) ProtoMessage() {}
 
 func (x *SourceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[3]
+	mi := &file_assay_v1_collections_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -534,7 +652,7 @@ func (x *SourceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceCounts.ProtoReflect.Descriptor instead.
 func (*SourceCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SourceCounts) GetSource() ScoreSource {
@@ -601,7 +719,7 @@ type CollectionImage struct {
 
 func (x *CollectionImage) Reset() {
 	*x = CollectionImage{}
-	mi := &file_assay_v1_collections_proto_msgTypes[4]
+	mi := &file_assay_v1_collections_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -613,7 +731,7 @@ func (x *CollectionImage) String() string {
 func (*CollectionImage) ProtoMessage() {}
 
 func (x *CollectionImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[4]
+	mi := &file_assay_v1_collections_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -626,7 +744,7 @@ func (x *CollectionImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectionImage.ProtoReflect.Descriptor instead.
 func (*CollectionImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CollectionImage) GetItem() *TestItem {
@@ -719,7 +837,7 @@ type TestCollectionRequest struct {
 
 func (x *TestCollectionRequest) Reset() {
 	*x = TestCollectionRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[5]
+	mi := &file_assay_v1_collections_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +849,7 @@ func (x *TestCollectionRequest) String() string {
 func (*TestCollectionRequest) ProtoMessage() {}
 
 func (x *TestCollectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[5]
+	mi := &file_assay_v1_collections_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +862,7 @@ func (x *TestCollectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestCollectionRequest.ProtoReflect.Descriptor instead.
 func (*TestCollectionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TestCollectionRequest) GetRecipe() string {
@@ -777,7 +895,7 @@ type TestCollectionResponse struct {
 
 func (x *TestCollectionResponse) Reset() {
 	*x = TestCollectionResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[6]
+	mi := &file_assay_v1_collections_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +907,7 @@ func (x *TestCollectionResponse) String() string {
 func (*TestCollectionResponse) ProtoMessage() {}
 
 func (x *TestCollectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[6]
+	mi := &file_assay_v1_collections_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +920,7 @@ func (x *TestCollectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestCollectionResponse.ProtoReflect.Descriptor instead.
 func (*TestCollectionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TestCollectionResponse) GetSummary() *CollectionSummary {
@@ -825,7 +943,7 @@ type GetCollectionScoresRequest struct {
 
 func (x *GetCollectionScoresRequest) Reset() {
 	*x = GetCollectionScoresRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[7]
+	mi := &file_assay_v1_collections_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +955,7 @@ func (x *GetCollectionScoresRequest) String() string {
 func (*GetCollectionScoresRequest) ProtoMessage() {}
 
 func (x *GetCollectionScoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[7]
+	mi := &file_assay_v1_collections_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +968,7 @@ func (x *GetCollectionScoresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCollectionScoresRequest.ProtoReflect.Descriptor instead.
 func (*GetCollectionScoresRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetCollectionScoresRequest) GetRecipe() string {
@@ -887,7 +1005,7 @@ type TryCollectionImageRequest struct {
 
 func (x *TryCollectionImageRequest) Reset() {
 	*x = TryCollectionImageRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[8]
+	mi := &file_assay_v1_collections_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +1017,7 @@ func (x *TryCollectionImageRequest) String() string {
 func (*TryCollectionImageRequest) ProtoMessage() {}
 
 func (x *TryCollectionImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[8]
+	mi := &file_assay_v1_collections_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +1030,7 @@ func (x *TryCollectionImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryCollectionImageRequest.ProtoReflect.Descriptor instead.
 func (*TryCollectionImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TryCollectionImageRequest) GetRecipe() string {
@@ -987,7 +1105,7 @@ type TeachCollectionRequest struct {
 
 func (x *TeachCollectionRequest) Reset() {
 	*x = TeachCollectionRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[9]
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -999,7 +1117,7 @@ func (x *TeachCollectionRequest) String() string {
 func (*TeachCollectionRequest) ProtoMessage() {}
 
 func (x *TeachCollectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[9]
+	mi := &file_assay_v1_collections_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1012,7 +1130,7 @@ func (x *TeachCollectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachCollectionRequest.ProtoReflect.Descriptor instead.
 func (*TeachCollectionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TeachCollectionRequest) GetRecipe() string {
@@ -1162,7 +1280,7 @@ type NewProduct struct {
 
 func (x *NewProduct) Reset() {
 	*x = NewProduct{}
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1292,7 @@ func (x *NewProduct) String() string {
 func (*NewProduct) ProtoMessage() {}
 
 func (x *NewProduct) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[10]
+	mi := &file_assay_v1_collections_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1305,7 @@ func (x *NewProduct) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewProduct.ProtoReflect.Descriptor instead.
 func (*NewProduct) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NewProduct) GetAlign() string {
@@ -1270,7 +1388,7 @@ type TeachCollectionResponse struct {
 
 func (x *TeachCollectionResponse) Reset() {
 	*x = TeachCollectionResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1400,7 @@ func (x *TeachCollectionResponse) String() string {
 func (*TeachCollectionResponse) ProtoMessage() {}
 
 func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[11]
+	mi := &file_assay_v1_collections_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1413,7 @@ func (x *TeachCollectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachCollectionResponse.ProtoReflect.Descriptor instead.
 func (*TeachCollectionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TeachCollectionResponse) GetDraft() string {
@@ -1419,7 +1537,7 @@ type TeachingComparison struct {
 
 func (x *TeachingComparison) Reset() {
 	*x = TeachingComparison{}
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1431,7 +1549,7 @@ func (x *TeachingComparison) String() string {
 func (*TeachingComparison) ProtoMessage() {}
 
 func (x *TeachingComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[12]
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1444,7 +1562,7 @@ func (x *TeachingComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingComparison.ProtoReflect.Descriptor instead.
 func (*TeachingComparison) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TeachingComparison) GetActiveVersion() string {
@@ -1535,7 +1653,7 @@ type VersionScore struct {
 
 func (x *VersionScore) Reset() {
 	*x = VersionScore{}
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1547,7 +1665,7 @@ func (x *VersionScore) String() string {
 func (*VersionScore) ProtoMessage() {}
 
 func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1560,7 +1678,7 @@ func (x *VersionScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
 func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *VersionScore) GetFalseCalls() int32 {
@@ -1605,7 +1723,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1617,7 +1735,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1630,7 +1748,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -1670,7 +1788,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1800,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1813,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1737,7 +1855,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1867,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1880,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -1796,7 +1914,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1926,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +1939,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -1880,7 +1998,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2010,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2023,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -1974,7 +2092,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2104,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2117,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -2045,7 +2163,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2175,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2188,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -2109,7 +2227,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2239,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2252,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
@@ -2151,7 +2269,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x15GetCollectionResponse\x125\n" +
 	"\asummary\x18\x01 \x01(\v2\x1b.assay.v1.CollectionSummaryR\asummary\x121\n" +
 	"\x06images\x18\x02 \x03(\v2\x19.assay.v1.CollectionImageR\x06images\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xc7\x06\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xf7\x06\n" +
 	"\x11CollectionSummary\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
@@ -2179,10 +2297,21 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\frefused_good\x18\x10 \x01(\x05R\vrefusedGood\x12'\n" +
 	"\x05notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\x05notes\x12%\n" +
 	"\x0egood_decisions\x18< \x01(\x05R\rgoodDecisions\x12#\n" +
-	"\rbad_decisions\x18= \x01(\x05R\fbadDecisions\x1a:\n" +
+	"\rbad_decisions\x18= \x01(\x05R\fbadDecisions\x12.\n" +
+	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x01\n" +
+	"\bMistakes\x12\x10\n" +
+	"\x03bad\x18\x01 \x01(\x05R\x03bad\x12\x16\n" +
+	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x12\n" +
+	"\x04good\x18\x03 \x01(\x05R\x04good\x12\x1f\n" +
+	"\vfalse_calls\x18\x04 \x01(\x05R\n" +
+	"falseCalls\x12\x18\n" +
+	"\apending\x18\x05 \x01(\x05R\apending\x12\x16\n" +
+	"\x06fitted\x18\x06 \x01(\x05R\x06fitted\x12\x16\n" +
+	"\x06taught\x18\a \x01(\x05R\x06taught\x12\"\n" +
+	"\rbad_from_line\x18\b \x01(\x05R\vbadFromLine\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
@@ -2363,103 +2492,105 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
 	(*GetCollectionRequest)(nil),       // 2: assay.v1.GetCollectionRequest
 	(*GetCollectionResponse)(nil),      // 3: assay.v1.GetCollectionResponse
 	(*CollectionSummary)(nil),          // 4: assay.v1.CollectionSummary
-	(*SourceCounts)(nil),               // 5: assay.v1.SourceCounts
-	(*CollectionImage)(nil),            // 6: assay.v1.CollectionImage
-	(*TestCollectionRequest)(nil),      // 7: assay.v1.TestCollectionRequest
-	(*TestCollectionResponse)(nil),     // 8: assay.v1.TestCollectionResponse
-	(*GetCollectionScoresRequest)(nil), // 9: assay.v1.GetCollectionScoresRequest
-	(*TryCollectionImageRequest)(nil),  // 10: assay.v1.TryCollectionImageRequest
-	(*TeachCollectionRequest)(nil),     // 11: assay.v1.TeachCollectionRequest
-	(*NewProduct)(nil),                 // 12: assay.v1.NewProduct
-	(*TeachCollectionResponse)(nil),    // 13: assay.v1.TeachCollectionResponse
-	(*TeachingComparison)(nil),         // 14: assay.v1.TeachingComparison
-	(*VersionScore)(nil),               // 15: assay.v1.VersionScore
-	(*ClassReport)(nil),                // 16: assay.v1.ClassReport
-	(*ClassExample)(nil),               // 17: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 18: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 19: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 20: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 21: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 22: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 23: assay.v1.CollectImagesResponse
-	nil,                                // 24: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 25: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 26: assay.v1.ModelRef
-	(*Problem)(nil),                    // 27: assay.v1.Problem
-	(ScoreSource)(0),                   // 28: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 29: assay.v1.TestItem
-	(Verdict)(0),                       // 30: assay.v1.Verdict
-	(*Box)(nil),                        // 31: assay.v1.Box
-	(*EditedRecipe)(nil),               // 32: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 33: google.protobuf.Duration
-	(*Point)(nil),                      // 34: assay.v1.Point
-	(*ScreenedImage)(nil),              // 35: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 36: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 37: assay.v1.RuleChange
-	(*GetScoresResponse)(nil),          // 38: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 39: assay.v1.TryImageResponse
+	(*Mistakes)(nil),                   // 5: assay.v1.Mistakes
+	(*SourceCounts)(nil),               // 6: assay.v1.SourceCounts
+	(*CollectionImage)(nil),            // 7: assay.v1.CollectionImage
+	(*TestCollectionRequest)(nil),      // 8: assay.v1.TestCollectionRequest
+	(*TestCollectionResponse)(nil),     // 9: assay.v1.TestCollectionResponse
+	(*GetCollectionScoresRequest)(nil), // 10: assay.v1.GetCollectionScoresRequest
+	(*TryCollectionImageRequest)(nil),  // 11: assay.v1.TryCollectionImageRequest
+	(*TeachCollectionRequest)(nil),     // 12: assay.v1.TeachCollectionRequest
+	(*NewProduct)(nil),                 // 13: assay.v1.NewProduct
+	(*TeachCollectionResponse)(nil),    // 14: assay.v1.TeachCollectionResponse
+	(*TeachingComparison)(nil),         // 15: assay.v1.TeachingComparison
+	(*VersionScore)(nil),               // 16: assay.v1.VersionScore
+	(*ClassReport)(nil),                // 17: assay.v1.ClassReport
+	(*ClassExample)(nil),               // 18: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 19: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 20: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 21: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 22: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 23: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 24: assay.v1.CollectImagesResponse
+	nil,                                // 25: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 26: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 27: assay.v1.ModelRef
+	(*Problem)(nil),                    // 28: assay.v1.Problem
+	(ScoreSource)(0),                   // 29: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 30: assay.v1.TestItem
+	(Verdict)(0),                       // 31: assay.v1.Verdict
+	(*Box)(nil),                        // 32: assay.v1.Box
+	(*EditedRecipe)(nil),               // 33: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 34: google.protobuf.Duration
+	(*Point)(nil),                      // 35: assay.v1.Point
+	(*ScreenedImage)(nil),              // 36: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 37: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 38: assay.v1.RuleChange
+	(*GetScoresResponse)(nil),          // 39: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 40: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	6,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	25, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	26, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
-	5,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
+	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
+	26, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	27, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	24, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	27, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
-	28, // 8: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	29, // 9: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
-	1,  // 10: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	30, // 11: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	28, // 12: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	27, // 13: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	31, // 14: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
-	4,  // 15: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	32, // 16: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 17: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	33, // 18: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	31, // 19: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	31, // 20: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	34, // 21: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	26, // 22: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	35, // 23: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	36, // 24: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	37, // 25: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	27, // 26: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
-	16, // 27: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
-	14, // 28: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
-	15, // 29: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
-	15, // 30: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
-	17, // 31: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	18, // 32: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	21, // 33: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 34: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	7,  // 35: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	9,  // 36: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	10, // 37: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	11, // 38: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	19, // 39: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	22, // 40: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 41: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	8,  // 42: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	38, // 43: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	39, // 44: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	13, // 45: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	20, // 46: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	23, // 47: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	41, // [41:48] is the sub-list for method output_type
-	34, // [34:41] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	25, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	28, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
+	29, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	30, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
+	31, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	29, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	28, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	32, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
+	33, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
+	34, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	32, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	32, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	35, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	27, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	36, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	37, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	38, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	28, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	17, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	15, // 29: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
+	16, // 30: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
+	16, // 31: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
+	18, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	19, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	22, // 34: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 35: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 36: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 37: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 38: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 39: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	20, // 40: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	23, // 41: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 42: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 43: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	39, // 44: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	40, // 45: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 46: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	21, // 47: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	24, // 48: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	42, // [42:49] is the sub-list for method output_type
+	35, // [35:42] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2473,17 +2604,17 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_collections_proto_msgTypes[4].OneofWrappers = []any{}
-	file_assay_v1_collections_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[5].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

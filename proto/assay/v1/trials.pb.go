@@ -478,10 +478,20 @@ type TryImageResponse struct {
 	// The drawings or suggested settings for each region that has a tool. They are returned only if the request sets
 	// `sketch` or `propose`.
 	Sketches []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
-	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has none.
+	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has
+	// only those of its brightness.
 	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The recipe's tools, so that the client can show the names of their faults.
-	Tools         map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Tools map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty
+	// if the image could not be measured.
+	ImageLimits map[string]float64 `protobuf:"bytes,90,rep,name=image_limits,json=imageLimits,proto3" json:"image_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	// If the request names a test item, the verdict by which CollectionService would count that image. It differs from
+	// the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than
+	// its confirmed defect.
+	CountedVerdict Verdict `protobuf:"varint,100,opt,name=counted_verdict,json=countedVerdict,proto3,enum=assay.v1.Verdict" json:"counted_verdict,omitempty"`
+	// The label that the image had for counted_verdict, which no longer holds once the label changes.
+	CountedLabel  Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -565,10 +575,32 @@ func (x *TryImageResponse) GetTools() map[string]*Tool {
 	return nil
 }
 
+func (x *TryImageResponse) GetImageLimits() map[string]float64 {
+	if x != nil {
+		return x.ImageLimits
+	}
+	return nil
+}
+
+func (x *TryImageResponse) GetCountedVerdict() Verdict {
+	if x != nil {
+		return x.CountedVerdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *TryImageResponse) GetCountedLabel() Truth {
+	if x != nil {
+		return x.CountedLabel
+	}
+	return Truth_TRUTH_UNSPECIFIED
+}
+
 // One number that a tool has measured in an image.
 type LimitReading struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for a number of the whole image, such as its mean brightness.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The name of a recorded value, or of another number that has limits, such as grey_outside.
 	Name   string  `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Number float64 `protobuf:"fixed64,3,opt,name=number,proto3" json:"number,omitempty"`
@@ -636,6 +668,376 @@ func (x *LimitReading) GetRoom() float64 {
 	return 0
 }
 
+// One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file.
+type LabelledImage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of an image in the request's test set.
+	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	// The id of a recorded result.
+	Result string `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	// The image shows a bad part. Otherwise, it shows a good part.
+	Bad bool `protobuf:"varint,3,opt,name=bad,proto3" json:"bad,omitempty"`
+	// The side of the part that the image shows, unless its frame has stated one.
+	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
+	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The image is good only because an operator cleared its calls, so it chooses nothing.
+	Cleared       bool `protobuf:"varint,6,opt,name=cleared,proto3" json:"cleared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelledImage) Reset() {
+	*x = LabelledImage{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelledImage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelledImage) ProtoMessage() {}
+
+func (x *LabelledImage) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelledImage.ProtoReflect.Descriptor instead.
+func (*LabelledImage) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LabelledImage) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetBad() bool {
+	if x != nil {
+		return x.Bad
+	}
+	return false
+}
+
+func (x *LabelledImage) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *LabelledImage) GetCleared() bool {
+	if x != nil {
+		return x.Cleared
+	}
+	return false
+}
+
+type FitSettingsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
+	// The labelled images. Up to 40 good and 40 bad ones choose, and fewer if they are very large.
+	Images []*LabelledImage `protobuf:"bytes,2,rep,name=images,proto3" json:"images,omitempty"`
+	// The test set that contains the images' items.
+	TestSet string `protobuf:"bytes,3,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	// The camera and calibration to assume for files, as in TryImageRequest.
+	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsRequest) Reset() {
+	*x = FitSettingsRequest{}
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsRequest) ProtoMessage() {}
+
+func (x *FitSettingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsRequest.ProtoReflect.Descriptor instead.
+func (*FitSettingsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FitSettingsRequest) GetEdited() *EditedRecipe {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetImages() []*LabelledImage {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
+}
+
+func (x *FitSettingsRequest) GetOptics() *Optics {
+	if x != nil {
+		return x.Optics
+	}
+	return nil
+}
+
+type FitSettingsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each tool for which the images have shown better settings than the present ones.
+	Tools []*FittedSettings `protobuf:"bytes,1,rep,name=tools,proto3" json:"tools,omitempty"`
+	// The indices of the images on which candidates were compared. Add their short ids to the recipe's key `fitted_to`.
+	Images []int32 `protobuf:"varint,2,rep,packed,name=images,proto3" json:"images,omitempty"`
+	// The short id of each image of the request. It is empty for a file that cannot be read.
+	ShortIds      []string `protobuf:"bytes,3,rep,name=short_ids,json=shortIds,proto3" json:"short_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitSettingsResponse) Reset() {
+	*x = FitSettingsResponse{}
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitSettingsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitSettingsResponse) ProtoMessage() {}
+
+func (x *FitSettingsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitSettingsResponse.ProtoReflect.Descriptor instead.
+func (*FitSettingsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *FitSettingsResponse) GetTools() []*FittedSettings {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetImages() []int32 {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *FitSettingsResponse) GetShortIds() []string {
+	if x != nil {
+		return x.ShortIds
+	}
+	return nil
+}
+
+// The settings that the labelled images have chosen for one tool.
+type FittedSettings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The changes to the tool's settings, as a JSON merge patch like RegionSketch.proposal. They need new limits, so send
+	// a ProposeLimitsRequest next.
+	Patch string `protobuf:"bytes,2,opt,name=patch,proto3" json:"patch,omitempty"`
+	// How the present settings did, after they had got limits from the good images.
+	Before *FitOutcome `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	// How the chosen settings did.
+	After         *FitOutcome `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FittedSettings) Reset() {
+	*x = FittedSettings{}
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FittedSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FittedSettings) ProtoMessage() {}
+
+func (x *FittedSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FittedSettings.ProtoReflect.Descriptor instead.
+func (*FittedSettings) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FittedSettings) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetPatch() string {
+	if x != nil {
+		return x.Patch
+	}
+	return ""
+}
+
+func (x *FittedSettings) GetBefore() *FitOutcome {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *FittedSettings) GetAfter() *FitOutcome {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+// How one tool's settings did on the images that chose them.
+type FitOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of good images in which the tool finds nothing to measure.
+	UnmeasuredGood int32 `protobuf:"varint,1,opt,name=unmeasured_good,json=unmeasuredGood,proto3" json:"unmeasured_good,omitempty"`
+	// The number of good images that the tool stops, including the unmeasured ones.
+	StoppedGood int32 `protobuf:"varint,2,opt,name=stopped_good,json=stoppedGood,proto3" json:"stopped_good,omitempty"`
+	// The number of bad images that the tool stops.
+	StoppedBad int32 `protobuf:"varint,3,opt,name=stopped_bad,json=stoppedBad,proto3" json:"stopped_bad,omitempty"`
+	// The number of bad images that pass the whole product.
+	Escapes       int32 `protobuf:"varint,4,opt,name=escapes,proto3" json:"escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FitOutcome) Reset() {
+	*x = FitOutcome{}
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FitOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FitOutcome) ProtoMessage() {}
+
+func (x *FitOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FitOutcome.ProtoReflect.Descriptor instead.
+func (*FitOutcome) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FitOutcome) GetUnmeasuredGood() int32 {
+	if x != nil {
+		return x.UnmeasuredGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedGood() int32 {
+	if x != nil {
+		return x.StoppedGood
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetStoppedBad() int32 {
+	if x != nil {
+		return x.StoppedBad
+	}
+	return 0
+}
+
+func (x *FitOutcome) GetEscapes() int32 {
+	if x != nil {
+		return x.Escapes
+	}
+	return 0
+}
+
 // The readings of one good image.
 type MeasuredImage struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -650,7 +1052,7 @@ type MeasuredImage struct {
 
 func (x *MeasuredImage) Reset() {
 	*x = MeasuredImage{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +1064,7 @@ func (x *MeasuredImage) String() string {
 func (*MeasuredImage) ProtoMessage() {}
 
 func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +1077,7 @@ func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredImage.ProtoReflect.Descriptor instead.
 func (*MeasuredImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MeasuredImage) GetReadings() []*LimitReading {
@@ -710,7 +1112,7 @@ type ProposeLimitsRequest struct {
 
 func (x *ProposeLimitsRequest) Reset() {
 	*x = ProposeLimitsRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -722,7 +1124,7 @@ func (x *ProposeLimitsRequest) String() string {
 func (*ProposeLimitsRequest) ProtoMessage() {}
 
 func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[8]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -735,7 +1137,7 @@ func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposeLimitsRequest) GetEdited() *EditedRecipe {
@@ -764,7 +1166,7 @@ type ProposeLimitsResponse struct {
 
 func (x *ProposeLimitsResponse) Reset() {
 	*x = ProposeLimitsResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -776,7 +1178,7 @@ func (x *ProposeLimitsResponse) String() string {
 func (*ProposeLimitsResponse) ProtoMessage() {}
 
 func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[9]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -789,7 +1191,7 @@ func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeLimitsResponse) GetTools() []*ProposedLimits {
@@ -809,7 +1211,8 @@ func (x *ProposeLimitsResponse) GetOutliers() []*LimitOutlier {
 // The new limits of one tool.
 type ProposedLimits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// It is empty for the recipe's image limits, whose keys are in the section `image`.
+	Tool string `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
 	// The new values, by their keys below the tool's kind. Dots separate nested keys and list indices, as in grey_inside.0.
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// The indices of the images from which the values come.
@@ -828,7 +1231,7 @@ type ProposedLimits struct {
 
 func (x *ProposedLimits) Reset() {
 	*x = ProposedLimits{}
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +1243,7 @@ func (x *ProposedLimits) String() string {
 func (*ProposedLimits) ProtoMessage() {}
 
 func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[10]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +1256,7 @@ func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedLimits.ProtoReflect.Descriptor instead.
 func (*ProposedLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposedLimits) GetTool() string {
@@ -921,7 +1324,7 @@ type LimitOutlier struct {
 
 func (x *LimitOutlier) Reset() {
 	*x = LimitOutlier{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1336,7 @@ func (x *LimitOutlier) String() string {
 func (*LimitOutlier) ProtoMessage() {}
 
 func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1349,7 @@ func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOutlier.ProtoReflect.Descriptor instead.
 func (*LimitOutlier) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LimitOutlier) GetImage() int32 {
@@ -986,7 +1389,7 @@ type FindPartRequest struct {
 
 func (x *FindPartRequest) Reset() {
 	*x = FindPartRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1401,7 @@ func (x *FindPartRequest) String() string {
 func (*FindPartRequest) ProtoMessage() {}
 
 func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1414,7 @@ func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
 func (*FindPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
 }
 
 type FindPartResponse struct {
@@ -1024,7 +1427,7 @@ type FindPartResponse struct {
 
 func (x *FindPartResponse) Reset() {
 	*x = FindPartResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1439,7 @@ func (x *FindPartResponse) String() string {
 func (*FindPartResponse) ProtoMessage() {}
 
 func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1452,7 @@ func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
 func (*FindPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FindPartResponse) GetBox() *Box {
@@ -1079,7 +1482,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1494,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1507,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -1162,7 +1565,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1577,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1590,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -1242,7 +1645,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1657,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1670,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -1312,7 +1715,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1727,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1740,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -1365,7 +1768,7 @@ var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
+	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x16assay/v1/recipes.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
@@ -1403,7 +1806,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x05\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1411,16 +1814,50 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
 	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\x122\n" +
 	"\breadings\x18\x1e \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12;\n" +
-	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x1aH\n" +
+	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12N\n" +
+	"\fimage_limits\x18Z \x03(\v2+.assay.v1.TryImageResponse.ImageLimitsEntryR\vimageLimits\x12:\n" +
+	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
+	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
-	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\"b\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a>\n" +
+	"\x10ImageLimitsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"b\n" +
 	"\fLimitReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x01R\x06number\x12\x12\n" +
-	"\x04room\x18\x04 \x01(\x01R\x04room\"y\n" +
+	"\x04room\x18\x04 \x01(\x01R\x04room\"\x99\x01\n" +
+	"\rLabelledImage\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\x12\x10\n" +
+	"\x03bad\x18\x03 \x01(\bR\x03bad\x12\x12\n" +
+	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\tR\treference\x12\x18\n" +
+	"\acleared\x18\x06 \x01(\bR\acleared\"\xba\x01\n" +
+	"\x12FitSettingsRequest\x12.\n" +
+	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12/\n" +
+	"\x06images\x18\x02 \x03(\v2\x17.assay.v1.LabelledImageR\x06images\x12\x19\n" +
+	"\btest_set\x18\x03 \x01(\tR\atestSet\x12(\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"z\n" +
+	"\x13FitSettingsResponse\x12.\n" +
+	"\x05tools\x18\x01 \x03(\v2\x18.assay.v1.FittedSettingsR\x05tools\x12\x16\n" +
+	"\x06images\x18\x02 \x03(\x05R\x06images\x12\x1b\n" +
+	"\tshort_ids\x18\x03 \x03(\tR\bshortIds\"\x94\x01\n" +
+	"\x0eFittedSettings\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x14\n" +
+	"\x05patch\x18\x02 \x01(\tR\x05patch\x12,\n" +
+	"\x06before\x18\x03 \x01(\v2\x14.assay.v1.FitOutcomeR\x06before\x12*\n" +
+	"\x05after\x18\x04 \x01(\v2\x14.assay.v1.FitOutcomeR\x05after\"\x93\x01\n" +
+	"\n" +
+	"FitOutcome\x12'\n" +
+	"\x0funmeasured_good\x18\x01 \x01(\x05R\x0eunmeasuredGood\x12!\n" +
+	"\fstopped_good\x18\x02 \x01(\x05R\vstoppedGood\x12\x1f\n" +
+	"\vstopped_bad\x18\x03 \x01(\x05R\n" +
+	"stoppedBad\x12\x18\n" +
+	"\aescapes\x18\x04 \x01(\x05R\aescapes\"y\n" +
 	"\rMeasuredImage\x122\n" +
 	"\breadings\x18\x01 \x03(\v2\x16.assay.v1.LimitReadingR\breadings\x12\x18\n" +
 	"\acleared\x18\x02 \x01(\bR\acleared\x12\x1a\n" +
@@ -1485,7 +1922,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -1494,62 +1931,79 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*TryImageRequest)(nil),       // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),      // 5: assay.v1.TryImageResponse
 	(*LimitReading)(nil),          // 6: assay.v1.LimitReading
-	(*MeasuredImage)(nil),         // 7: assay.v1.MeasuredImage
-	(*ProposeLimitsRequest)(nil),  // 8: assay.v1.ProposeLimitsRequest
-	(*ProposeLimitsResponse)(nil), // 9: assay.v1.ProposeLimitsResponse
-	(*ProposedLimits)(nil),        // 10: assay.v1.ProposedLimits
-	(*LimitOutlier)(nil),          // 11: assay.v1.LimitOutlier
-	(*FindPartRequest)(nil),       // 12: assay.v1.FindPartRequest
-	(*FindPartResponse)(nil),      // 13: assay.v1.FindPartResponse
-	(*RegionSketch)(nil),          // 14: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),      // 15: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),        // 16: assay.v1.ProposalOption
-	(*SketchMark)(nil),            // 17: assay.v1.SketchMark
-	nil,                           // 18: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 19: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 20: assay.v1.ProposedLimits.SettingsEntry
-	(*TemplateFile)(nil),          // 21: assay.v1.TemplateFile
-	(*Optics)(nil),                // 22: assay.v1.Optics
-	(*Judgement)(nil),             // 23: assay.v1.Judgement
-	(*Region)(nil),                // 24: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(*Box)(nil),                   // 26: assay.v1.Box
-	(*Point)(nil),                 // 27: assay.v1.Point
-	(*Tool)(nil),                  // 28: assay.v1.Tool
+	(*LabelledImage)(nil),         // 7: assay.v1.LabelledImage
+	(*FitSettingsRequest)(nil),    // 8: assay.v1.FitSettingsRequest
+	(*FitSettingsResponse)(nil),   // 9: assay.v1.FitSettingsResponse
+	(*FittedSettings)(nil),        // 10: assay.v1.FittedSettings
+	(*FitOutcome)(nil),            // 11: assay.v1.FitOutcome
+	(*MeasuredImage)(nil),         // 12: assay.v1.MeasuredImage
+	(*ProposeLimitsRequest)(nil),  // 13: assay.v1.ProposeLimitsRequest
+	(*ProposeLimitsResponse)(nil), // 14: assay.v1.ProposeLimitsResponse
+	(*ProposedLimits)(nil),        // 15: assay.v1.ProposedLimits
+	(*LimitOutlier)(nil),          // 16: assay.v1.LimitOutlier
+	(*FindPartRequest)(nil),       // 17: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),      // 18: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),          // 19: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),      // 20: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),        // 21: assay.v1.ProposalOption
+	(*SketchMark)(nil),            // 22: assay.v1.SketchMark
+	nil,                           // 23: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 24: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 25: assay.v1.TryImageResponse.ImageLimitsEntry
+	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 27: assay.v1.TemplateFile
+	(*Optics)(nil),                // 28: assay.v1.Optics
+	(*Judgement)(nil),             // 29: assay.v1.Judgement
+	(*Region)(nil),                // 30: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
+	(Verdict)(0),                  // 32: assay.v1.Verdict
+	(Truth)(0),                    // 33: assay.v1.Truth
+	(*Box)(nil),                   // 34: assay.v1.Box
+	(*Point)(nil),                 // 35: assay.v1.Point
+	(*Tool)(nil),                  // 36: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	21, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	27, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	22, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	18, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	23, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	24, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	25, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	22, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	14, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	28, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	23, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	29, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	30, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	31, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	28, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	19, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	19, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	6,  // 13: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 14: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	7,  // 15: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	10, // 16: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	11, // 17: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	20, // 18: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 19: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	26, // 20: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	17, // 21: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	15, // 22: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	16, // 23: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	17, // 24: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	27, // 25: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	28, // 26: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	24, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	25, // 13: assay.v1.TryImageResponse.image_limits:type_name -> assay.v1.TryImageResponse.ImageLimitsEntry
+	32, // 14: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	33, // 15: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	0,  // 16: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
+	7,  // 17: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
+	28, // 18: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
+	10, // 19: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
+	11, // 20: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
+	11, // 21: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
+	6,  // 22: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 23: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	12, // 24: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	15, // 25: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	16, // 26: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	26, // 27: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 28: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	34, // 29: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	22, // 30: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	20, // 31: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	21, // 32: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	22, // 33: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	35, // 34: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	36, // 35: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -1559,15 +2013,16 @@ func file_assay_v1_trials_proto_init() {
 	}
 	file_assay_v1_calibrations_proto_init()
 	file_assay_v1_recipes_proto_init()
+	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_trials_proto_msgTypes[13].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -61,6 +61,7 @@ const remedies: Partial<Record<Code, Place>> = {
   RISK_MIRROR_IMAGE: 'checks',
   RISK_MASTER_UNMEASURED: 'checks',
   CHALLENGE_PART_WITHOUT_VALUE: 'checks',
+  EJECTS_WITHOUT_IMAGE_LIMITS: 'checks',
   TOOL_AWAITS_KNOWN_PART: 'run',
   BINDING_CONFLICT: 'containment',
   CONTAINMENT_JUDGING: 'containment',

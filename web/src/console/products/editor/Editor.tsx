@@ -9,6 +9,7 @@ import { NodeText } from '../../../problems/NodeText.tsx'
 import { parseVerdict } from '../../../state/item.ts'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
 import { useStripImages } from '../../collection/useStripImages.ts'
+import { useStripMistakes } from '../../collection/useStripMistakes.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -22,6 +23,8 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
+import { useAdmittedExamples } from './imageLimits.ts'
+import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { originOf } from './origin.ts'
 import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
@@ -47,6 +50,8 @@ interface Props {
   user: User
   /** The node has the product, or a draft of it. */
   isStored: boolean
+  /** `saved` is a draft. */
+  isDraft: boolean
   /** Stand at the top of the panel. */
   notes?: ReactNode
   /** Is added at once, if the recipe has no check. */
@@ -57,7 +62,8 @@ const sameRecipe = (a: Unsaved, b: Unsaved) =>
   a.yaml === b.yaml &&
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
-export function Editor({ name, editKey, saved, active, user, isStored, notes, firstCheck }: Props) {
+export function Editor(props: Props) {
+  const { name, editKey, saved, active, user, isStored, isDraft, notes, firstCheck } = props
   const readOnly = !user.canChange
   const text = useTexts(texts)
   const history = useHistories()[editKey]
@@ -98,6 +104,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
 
   const template = useTemplate(recipe ?? {}, edit.templates)
   const isDirty = edit !== opened
+  const isChanged = isDirty || isDraft
   const facts = factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : '')
   const otherKeys = template.keys.filter((key) => key !== template.key)
   const collection = useStripImages({ name, user, isStored, facts, otherKeys })
@@ -105,8 +112,16 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     readOnly || isBlocked || template.pending ? undefined : unsaved,
     { ...facts, optics: template.optics },
     typingPause,
-    { ...collection, judgedAtOnce: isDirty ? Infinity : collection.addedCount + firstGlance },
+    { ...collection, judgedAtOnce: isChanged ? Infinity : collection.addedCount + firstGlance },
   )
+  const mistakes = useStripMistakes({
+    collection,
+    isChanged,
+    judged: trial.strip.judged,
+    revision: active?.revision,
+    hasNewModel: unsaved.models.length > 0,
+    isFitted: (item) => wasFittedTo(recipe ?? {}, item),
+  })
   const onTemplate = useResponse(
     trial.judge,
     template.cutFrom ? undefined : template.image,
@@ -158,6 +173,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
     ),
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
+  useAdmittedExamples(editing)
 
   const foot = (
     <div className="panel-foot">
@@ -179,7 +195,7 @@ export function Editor({ name, editKey, saved, active, user, isStored, notes, fi
   return (
     <EditingContext value={editing}>
       <Workbench
-        {...{ trial, firstCheck }}
+        {...{ trial, mistakes, firstCheck }}
         templateVerdict={onTemplate.pending ? undefined : onTemplate.response?.judgement.verdict}
         notes={
           <>

@@ -137,7 +137,7 @@ export const en = {
     outlier: 'Unlike the others: empty fixture or bad part?',
     would_pass: 'Images like this would pass',
     same_part: 'Same part as another image',
-    other_light: 'Other lighting',
+    other_light: 'Unusual brightness or colour',
     another_size: 'Another image size',
   },
   arriving: 'Images are still arriving.',
@@ -145,11 +145,7 @@ export const en = {
   advanced: 'Advanced',
   advancedResult: 'Advanced: the models that were tried',
   quality: {
-    both: (missed: number, bad: number, falseCalls: number, good: number) =>
-      `Missed ${missed} of ${bad}, false calls ${falseCalls} of ${good}`,
-    onlyBad: (missed: number, bad: number) => `Missed ${missed} of ${bad}`,
-    onlyGood: (falseCalls: number, good: number) =>
-      `False calls ${falseCalls} of ${good}. Not yet tested with bad parts.`,
+    noBadParts: '. Not yet tested with bad parts.',
     missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,
     falseCallLimit: ([n, of]: Odds) =>
       `Up to ${n} in ${of} good parts could be wrongly flagged, which is a false call.`,

@@ -123,7 +123,7 @@ export const zh: typeof en = {
     outlier: '与其他图像不同：空治具或不良品？',
     would_pass: '此类图像会被判为合格',
     same_part: '与另一张图像是同一工件',
-    other_light: '光照不同',
+    other_light: '亮度或颜色异常',
     another_size: '图像尺寸不同',
   },
   arriving: '图像仍在传入。',
@@ -131,10 +131,7 @@ export const zh: typeof en = {
   advanced: '高级',
   advancedResult: '高级：已尝试的模型',
   quality: {
-    both: (missed, bad, falseCalls, good) =>
-      `漏检 ${missed} / ${bad}，误报 ${falseCalls} / ${good}`,
-    onlyBad: (missed, bad) => `漏检 ${missed} / ${bad}`,
-    onlyGood: (falseCalls, good) => `误报 ${falseCalls} / ${good}。尚未用不良品测试。`,
+    noBadParts: '。尚未用不良品测试。',
     missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`,
     falseCallLimit: ([n, of]) => `每 ${of} 件良品最多可能误报 ${n} 件。`,
     limitHint: '“最多”是针对同类工件的 95 % 置信上限。',
