@@ -13,6 +13,7 @@ debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [ "${1:-}" = package ]; then debian_packages+=(nasm zlib1g-dev xz-utils ca-certificates curl); fi # for ffmpeg.sh
 if [[ "${1:-}" =~ ^(check|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
 if [[ "${1:-}" =~ ^(test|check)$ ]]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
+if [ "${1:-}" = test ]; then debian_packages+=(unzip); fi # browser tests unpack a taught product
 if [ "${1:-}" = check ]; then debian_packages+=(strace); fi # a test asks it whether fdatasync came before the reply
 if [ "${1:-}" = check ]; then debian_packages+=(curl jq); fi # for the commands of docs/tutorial.md
 # For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.

@@ -1,4 +1,5 @@
 // An assayd as a child process, in a temporary folder of its own.
+import { execFileSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -133,10 +134,11 @@ export class AssayNode {
       await teacher.start()
       const assay = (...command: string[]) =>
         new Program('assay', ['--addr', teacher.grpcAddress, ...command], this.dir).output()
-      const [taught] = (await assay('--json', 'teach', '--release', ...args)).split('\n')
-      const { name } = (JSON.parse(taught) as { model: { name: string } }).model
-      const version = this.path(this.settings['models.dir'] ?? modelsDir, name, '1')
-      cpSync(teacher.modelPath(`${name}@1`, '.'), version, { recursive: true })
+      await assay('teach', '--release', ...args)
+      await assay('products', 'export', product, '--out', teacher.path('product.zip'))
+      execFileSync('unzip', ['-q', 'product.zip', '-d', 'product'], { cwd: teacher.dir })
+      const models = this.path(this.settings['models.dir'] ?? modelsDir)
+      cpSync(teacher.path('product/models'), models, { recursive: true })
       await assay('recipes', 'export', product, '--dir', this.settings['recipes.dir'])
     } finally {
       await teacher.dispose()
