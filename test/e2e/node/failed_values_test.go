@@ -21,8 +21,9 @@ budget: %v
 image: {size: [160, 160], min_mean: 100}
 px_per_mm: 5
 keep: {pass: all}
-regions: [{name: rim, tool: across, box: [0, 0, 160, 160]}]
+regions: [{name: rim, tool: across, box: [0, 0, 160, 160]}, {name: whole, tool: light, box: [0, 0, 160, 160]}]
 tools:
+  light: {brightness: {min: 10}} # Unlike a gauge, this tool records its value in a refused image too.
   across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.3,
                    caliper: {pick: strongest}, grey_outside: [0, 255]}}
 `, testutil.LongBudget, tolerance)

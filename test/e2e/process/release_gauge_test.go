@@ -12,7 +12,7 @@ import (
 
 // hasOutdatedGauge reports whether the fixture's washer is measured without calipers, as in the fixture of 0.4.0.
 func (f fixture) hasOutdatedGauge() bool {
-	return !strings.Contains(f.MustAssay("recipes", "washer"), "caliper")
+	return !strings.Contains(f.MustAssay("recipes", "washer"), "caliper:")
 }
 
 // convertedDraft waits for the open draft of a product, and returns that draft's ID and text.
@@ -31,7 +31,7 @@ func (f fixture) convertedDraft(product string) (id, text string) {
 	got, err := drafts.GetDraft(f.Context(), &assayv1.GetDraftRequest{Id: id})
 	testutil.NoError(f.t, err)
 	text = got.GetDraft().GetRecipes()[0].GetYaml()
-	testutil.WantText(f.t, text, "caliper")
+	testutil.WantText(f.t, text, "caliper:")
 	return id, text
 }
 
@@ -48,6 +48,7 @@ func (f fixture) convertGauge() {
 	testutil.WantText(f.t, f.MustAssay("products", "import", filepath.Join(dir, "washer.zip")), "has been converted")
 	f.convertedDraft("washer-2")
 
+	dir = filepath.Join(dir, "washers")
 	testutil.MustAssay(f.t, "render", "--washers", dir)
 	master := inspection.NewBuffer(nil, testutil.ReadFile(f.t, filepath.Join(dir, "master.png")))
 	cam := f.camera("washer")
