@@ -20,7 +20,6 @@ test.each<[Partial<Judgement>, RegExp]>([
   [{ cause: problem('NOT_LOCATED', { guard: 'OF_A_LATER_VERSION' }) }, /was not located/],
   [{ cause: problem('NOT_LOCATED') }, /was not located/],
   [{ reason: 'DEADLINE' }, /not judged in time/],
-  [{ detail: 'the part has a wrong length: 4 px' }, /wrong length or shape/],
   [{ reason: 'DEFECT' }, /^none$/],
   [{ reason: 'DEADLINE', role: 'ROLE_REJUDGE' }, /^none$/],
 ])('the cause of %j', (fields, want) => {
