@@ -26,8 +26,8 @@ type Tool struct {
 	Origins []string
 	// Faults contains the plant's names for the faults that the tool finds. It may be nil.
 	Faults map[Fault]FaultName
-	// Outdated is set if the tool was made for a method that this version no longer has, and says what a person must do.
-	// Checker then has converted settings that nobody has approved, so no frame of the recipe passes. See ADR 0174.
+	// Outdated is set if the tool was made for a method that this version no longer has, and says what a person must
+	// do. Checker then has converted settings that nobody has approved, so no frame of the recipe passes. See ADR 0174.
 	Outdated Problem
 
 	Model ModelSelector // the model that runs on each crop, if any

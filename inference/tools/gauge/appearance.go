@@ -79,7 +79,8 @@ func (c consensus) isOverexposed() bool {
 	return 2*clipped > len(c.agreeing)
 }
 
-// edgesCrossed returns how many edges of either polarity, and of at least the given contrast, a typical caliper crosses.
+// edgesCrossed returns how many edges of either polarity, and of at least the given contrast, a typical caliper
+// crosses.
 func (r rake) edgesCrossed(contrast float64) int {
 	counts := make([]float64, len(r.calipers))
 	for i, p := range r.calipers {

@@ -336,7 +336,8 @@ func (f feature) fittedEdge(c consensus) *edge {
 	return e
 }
 
-// fitShape fits e.shape to e.points. On a long and clean edge, a speck can agree and yet be an outlier, so it is left out.
+// fitShape fits e.shape to e.points. On a long and clean edge, a speck can agree and yet be an outlier, so it is left
+// out.
 func (f feature) fitShape(e *edge) {
 	const leastKept = 0.7
 	e.inliers = e.points

@@ -33,8 +33,8 @@ func shoot(p part, angleDeg, light float64) tooltest.Frame {
 
 const region = "box: [30, 30, 170, 170]"
 
-// gaugeOf returns a gauge with the given keys. Unless these say otherwise, its calipers may begin in any shade, and pick
-// the strongest edge.
+// gaugeOf returns a gauge with the given keys. Unless these say otherwise, its calipers may begin in any shade, and
+// pick the strongest edge.
 func gaugeOf(keys string) string {
 	if !strings.Contains(keys, "grey_outside") {
 		keys = strings.ReplaceAll(keys, "object: ", "grey_outside: [0, 255], object: ")

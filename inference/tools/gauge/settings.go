@@ -21,8 +21,8 @@ func init() {
 }
 
 type toolKeys struct {
-	// The tool measures one dimension in each region with calipers. It also reports the `agreement` of the calipers, and
-	// the uncorrected `reading` in px. A missing edge is FAIL with the defect `edge_not_found`. Required.
+	// The tool measures one dimension in each region with calipers. It also reports the `agreement` of the calipers,
+	// and the uncorrected `reading` in px. A missing edge is FAIL with the defect `edge_not_found`. Required.
 	Gauge gaugeKeys `yaml:"gauge"`
 }
 
@@ -35,8 +35,8 @@ type gaugeKeys struct {
 	// right angle to the scan and grows clockwise. Values: `width`, `largest_width`, `smallest_width`, `diameter`,
 	// `centre_x`, `centre_y`, `distance`, `angle`, `position`, `edge_angle`. Required.
 	Measure string `yaml:"measure"`
-	// How the calipers search for each edge. Write `{}` for the defaults. A gauge that has `max_deviation` but lacks this
-	// key was made for the edge finder of Assay 0.4, and judges nothing until it has been converted. Required.
+	// How the calipers search for each edge. Write `{}` for the defaults. A gauge that has `max_deviation` but lacks
+	// this key was made for the edge finder of Assay 0.4, and judges nothing until it has been converted. Required.
 	Caliper caliperKeys `yaml:"caliper"`
 	// The unit of all lengths. Millimetres need a calibrated camera, `px_per_mm`, or masters of two different sizes.
 	// Values: `mm`, `px`. Required.
@@ -64,9 +64,9 @@ type gaugeKeys struct {
 	// for a part without a thread. Default: `none`.
 	Thread threadKeys `yaml:"thread"`
 	// The least number of edges that a caliper crosses on a good part. Edges of both polarities count if they reach
-	// `caliper.min_contrast`, and the numbers of `from` and `to` are added. A disc has 1, a washer or a bar has 2, and a
-	// glass tube that is seen from the side has 4. A smaller number gives REVIEW with the defect `wrong_feature`. Values:
-	// 1 to 100. Default: any.
+	// `caliper.min_contrast`, and the numbers of `from` and `to` are added. A disc has 1, a washer or a bar has 2, and
+	// a glass tube that is seen from the side has 4. A smaller number gives REVIEW with the defect `wrong_feature`.
+	// Values: 1 to 100. Default: any.
 	Edges int `yaml:"edges"`
 	// The grey level that each caliper must see just behind its edge, or else that caliper finds no edge. For example,
 	// it fails a bore that is closed by a skin of flash. Leave a margin for the light. Values: `[low, high]`, 0 to 255.
@@ -75,15 +75,15 @@ type gaugeKeys struct {
 	// The grey level in which each caliper must begin, or else that caliper finds no edge. Values: `[low, high]`, 0 to
 	// 255. Required without `from`.
 	GreyOutside []float64 `yaml:"grey_outside"`
-	// How far the edge may lie from the fitted shape and still pass. This limit detects burrs, chips and taper. Calipers
-	// that are 2 px wide then trace the whole edge side by side, and the tool reports their largest `deviation`. A
-	// caliper that finds no edge is FAIL with the defect `edge_gap`. A burr counts only if its shade is nearer to the
-	// object's than to the background's, and a chip only in the opposite case. For the largest or smallest width, the
-	// fitted shape is a straight line along each side, so allow for the depth of the thread or neck. Values: in `unit`.
-	// Default: none, in which case the gauge does not look for burrs or chips.
+	// How far the edge may lie from the fitted shape and still pass. This limit detects burrs, chips and taper.
+	// Calipers that are 2 px wide then trace the whole edge side by side, and the tool reports their largest
+	// `deviation`. A caliper that finds no edge is FAIL with the defect `edge_gap`. A burr counts only if its shade is
+	// nearer to the object's than to the background's, and a chip only in the opposite case. For the largest or
+	// smallest width, the fitted shape is a straight line along each side, so allow for the depth of the thread or
+	// neck. Values: in `unit`. Default: none, in which case the gauge does not look for burrs or chips.
 	MaxDeviation float64 `yaml:"max_deviation"`
-	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. For a single
-	// edge, this is the area behind the edge. Values: `dark`, `bright`, `any`. Required without `from`.
+	// Whether the area between the edges, or inside the circle, is darker or brighter than its surroundings. For a
+	// single edge, this is the area behind the edge. Values: `dark`, `bright`, `any`. Required without `from`.
 	Object string `yaml:"object"`
 	// The direction in which a distance or angle counts as positive. Choose it so that a good part is positive and a
 	// mirrored part is negative. For a distance, look along the edge's scan direction, and say whether the other

@@ -64,8 +64,8 @@ func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge
 	return true
 }
 
-// clearest returns the agreeing calipers that have at least half of the edge's full contrast. The others may lie under a
-// wide burr, where the part's own edge shows only as a faint step.
+// clearest returns the agreeing calipers that have at least half of the edge's full contrast. The others may lie under
+// a wide burr, where the part's own edge shows only as a faint step.
 func (c consensus) clearest() []edgePoint {
 	full := candidate{picks: c.agreeing}.quantile(0.9, contrastOf)
 	return slices.DeleteFunc(slices.Clone(c.agreeing), func(v edgePoint) bool { return v.contrast < full/2 })
