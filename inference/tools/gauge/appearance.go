@@ -55,7 +55,7 @@ func (c candidate) insideShades() (seen, allowed greyRange) {
 		noiseMargin = 5
 		// glareShare is the least margin, as a fraction of the edge's contrast. The level on the dark side of an edge
 		// depends mostly on the light that spills over from the bright side.
-		glareShare = 0.15
+		glareShare = 0.2
 	)
 	room := func(level float64) float64 {
 		return max(lightMargin*level+noiseMargin, glareShare*c.quantile(0.5, contrastOf))
@@ -79,7 +79,8 @@ func (c consensus) isOverexposed() bool {
 	return 2*clipped > len(c.agreeing)
 }
 
-// edgesCrossed returns how many edges of either polarity, and of at least the given contrast, a typical caliper crosses.
+// edgesCrossed returns how many edges of either polarity, and of at least the given contrast, a typical caliper
+// crosses.
 func (r rake) edgesCrossed(contrast float64) int {
 	counts := make([]float64, len(r.calipers))
 	for i, p := range r.calipers {

@@ -36,8 +36,8 @@ func (s handlers) CancelTeaching(
 	return &assayv1.CancelTeachingResponse{}, nil
 }
 
-// FromTaughtProduct converts a TaughtProduct to its protobuf response.
-func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
+// FromTaught converts a Taught to its protobuf response.
+func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 	m := &assayv1.TeachCollectionResponse{
 		Yaml:        string(p.Recipe.YAML),
 		Items:       p.Items,
@@ -61,7 +61,7 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.TeachCollectionResponse {
 			GoodParts:      int32(r.GoodParts),
 			FalseCalls:     int32(r.FalseCalls),
 			Boxes:          int32(r.Boxes),
-			Classifier:     r.Classifier,
+			DefectHead:     r.DefectHead,
 			Candidates:     proto.MapSlice(r.Choice.Candidates, fromTeachingCandidate),
 			PartsPerSecond: r.Choice.PartsPerSecond(),
 			Fallback:       string(r.Choice.Fallback),
