@@ -37,3 +37,4 @@ breaking:
     - assay/v1/replays.proto
     - assay/v1/testsets.proto
     - assay/v1/thresholds.proto
+    - assay/v1/trials.proto

@@ -27,8 +27,10 @@ check() {
   local remedy="Restore it, and add the new beside the old."
   # The routes with which an engineer teaches, tests and releases a product may change.
   local unstable='^/v1/(activations|collections|drafts|models|products|recipes/|replays|testsets|templates|try)'
+  # buf would compare each of the two modules of proto/ by itself, whereas a release has recorded them as one image.
+  descriptors >"$work/grpc.binpb"
   for release in test/releases/[0-9]*; do
-    scripts/buf.sh breaking --against "$PWD/$release/grpc.binpb.gz" ||
+    scripts/buf.sh breaking "$work/grpc.binpb" --against "$PWD/$release/grpc.binpb.gz" ||
       refuse "the gRPC API of ${release##*/} is broken. $remedy"
     gunzip <"$release/openapi.yaml.gz" >"$work/openapi.yaml"
     oasdiff breaking "$work/openapi.yaml" proto/openapi.yaml --fail-on WARN --format singleline \

@@ -41,7 +41,7 @@ export const objections: typeof en = {
   GATE_NEEDS_KNOWN_PART: (p) =>
     `此更改生效后，须先在 ${p.cameras} 用已知工件确认检查项，否则没有工件能通过。发布前请备好一个良品。`,
   GATE_OTHER_BACKGROUND: (p) =>
-    `模型 ${p.model} 的版本 ${p.version} 示教时${backgrounds[p.taught]}，现在却会看到不同的背景，良品将被拦下。请重新示教，或回滚到使用该模型的产品版本。`,
+    `模型 ${p.model} 的版本 ${p.version} 示教时的状态是“${backgrounds[p.taught]}”，现在却会看到不同的背景，良品将被拦下。请重新示教，或回滚到使用该模型的产品版本。`,
   GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的图像。请撤销该项修改。`,
   REJECTS_GOOD_PARTS: (p) =>
     `被报出的工件不经复判即判为不良${ofClass(p.class)}，因此约 ${p.percent} % 的良品会被判为不良（按 ${p.parts} 件测得）。`,
