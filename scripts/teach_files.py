@@ -39,9 +39,8 @@ def teach_files(programs, home, name, arguments, backbone_dir=None):
             command = [programs / "assay", "--addr", node.grpc, *command]
             return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
-        assay("status", "--wait=10m")
         # The errors of the model are what is measured, so they must not keep it from being released.
-        printed = assay("teach", "--json", "--release", "--override", "--reason=evaluation", *arguments)
+        printed = assay("teach", "--json", "--release", "--override", "--reason=evaluation", "--wait=10m", *arguments)
         assay("products", "export", name, "--out", archive)
         assay("recipes", "export", name, "--dir", home / "recipes")
     unpack_model(archive, home / "models" / name)
