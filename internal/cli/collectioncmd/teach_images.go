@@ -63,7 +63,9 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.Fi
 	case t.recipe != nil && t.recipe.Classifier != nil:
 		err = fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.recipe.Name)
 	default:
-		selection, err = upload.Label(paths, t.recursive)
+		if selection, err = upload.Label(paths, t.recursive); err == nil && t.isActive {
+			err = selection.RefuseGoodIn(t.defectFolderNames(ctx))
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -82,6 +84,24 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.Fi
 		err = t.labelDefects(ctx, uploaded)
 	}
 	return uploaded, err
+}
+
+// defectFolderNames returns the names after which people name a folder of the product's bad parts. These are the defect
+// classes of its models, and its regions if it has several.
+func (t *teaching) defectFolderNames(ctx context.Context) (names []string) {
+	if t.recipe == nil {
+		return nil
+	}
+	if regions := t.recipe.ToolRegions(""); len(regions) > 1 {
+		names = proto.MapSlice(regions, func(g inspection.Region) string { return g.Name })
+	}
+	for _, m := range t.recipe.Models() {
+		// A model that is yet to be taught has no classes. If the node has failed, the upload says so.
+		resp, _ := assayv1.NewModelServiceClient(t.conn).
+			GetModel(ctx, &assayv1.GetModelRequest{Name: m.Name, Version: m.Version})
+		names = append(names, resp.GetModel().GetLabels()...)
+	}
+	return names
 }
 
 func (t *teaching) update(ctx context.Context, req *assayv1.UpdateTestItemsRequest) (changed bool, _ error) {

@@ -96,6 +96,7 @@ func Label(paths []string, recursive bool) (all Selection, _ error) {
 // applies:
 //   - If path has a subfolder with a name such as "good" or "bad", each subfolder is one class.
 //   - If path itself has such a name, that name is the label.
+//   - If path lies directly in a folder with a name such as "bad", as defect/crack does, path is a defect class.
 //   - If a sibling folder good/ is also in `all`, path is a defect class. This happens when the shell expands parts/*.
 //   - Otherwise path contains good parts.
 func labelPath(path string, all []string, recursive bool) (s Selection, _ error) {
@@ -120,7 +121,8 @@ func labelPath(path string, all []string, recursive bool) (s Selection, _ error)
 	besideGood := containsEntry(filepath.Dir(dir), models.IsGoodLabel)
 	switch {
 	case models.IsGoodLabel(name):
-	case isUnnamedDefect(name), besideGood && slices.ContainsFunc(all, isGoodBeside):
+	case isUnnamedDefect(name), isUnnamedDefect(filepath.Base(filepath.Dir(dir))),
+		besideGood && slices.ContainsFunc(all, isGoodBeside):
 		return Selection{Folders: []Folder{{Path: path, Label: name}}}, nil
 	case besideGood:
 		return s, fmt.Errorf("%w: %s lies beside a folder of good parts, so it may contain bad ones: "+
@@ -148,6 +150,35 @@ func refuseNestedLabels(root string) error {
 		if isUnnamedDefect(name) || !models.IsGoodLabel(name) && containsEntry(filepath.Dir(dir), models.IsGoodLabel) {
 			return fmt.Errorf("%w: %s would be learned as good, and seems to contain bad parts: name %s itself",
 				usage.Err, dir, filepath.Dir(dir))
+		}
+	}
+	return nil
+}
+
+// RefuseGoodIn returns an error if an image that is labelled good lies in a folder with one of the given names, such as
+// those of a model's defect classes. Such an image probably shows a bad part, unless its path also has a folder good/.
+func (s Selection) RefuseGoodIn(names []string) error {
+	for _, f := range s.Folders {
+		if f.Label != "" {
+			continue
+		}
+		root, err := filepath.Abs(folderOf(f.Path))
+		if err != nil {
+			return err
+		}
+		dirs := []string{root}
+		if f.Recursive && folderOf(f.Path) == f.Path {
+			listing, _ := files.List(root, true) // Uploader.Add reports a path that cannot be read.
+			for _, file := range listing.Images {
+				dirs = append(dirs, filepath.Join(root, filepath.Dir(file)))
+			}
+		}
+		for _, dir := range dirs {
+			isInGood := slices.ContainsFunc(strings.Split(filepath.ToSlash(dir), "/"), models.IsGoodLabel)
+			if name := filepath.Base(dir); slices.Contains(names, name) && !isInGood {
+				return fmt.Errorf("%w: %s would be learned as good, but %s is a defect class or a region: "+
+					"name a folder that contains good/ or defect/", usage.Err, dir, name)
+			}
 		}
 	}
 	return nil

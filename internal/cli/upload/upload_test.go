@@ -114,6 +114,31 @@ func TestFoldersAreLabels(t *testing.T) {
 	}
 }
 
+func TestFolderOfOneDefectClassIsNotLearnedAsGood(t *testing.T) {
+	dir := writeTree(t, map[string]string{
+		"a/crack/1.png": "", "b/defect/crack/1.png": "", "c/good/left/1.png": "", "d/monday/1.png": "",
+	})
+	for path, isRefused := range map[string]bool{
+		"a":              true,
+		"a/crack":        true,
+		"a/crack/1.png":  true,
+		"b/defect/crack": false,
+		"c/good/left":    false,
+		"d/monday":       false,
+	} {
+		selection, err := Label([]string{filepath.Join(dir, path)}, true)
+		if err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		if err := selection.RefuseGoodIn([]string{"crack", "left"}); errors.Is(err, usage.Err) != isRefused {
+			t.Errorf("%s: got %v, want a refusal: %t", path, err, isRefused)
+		}
+		if isBad := selection.Folders[0].Label != ""; isBad != strings.Contains(path, "defect") {
+			t.Errorf("%s: got the label %q", path, selection.Folders[0].Label)
+		}
+	}
+}
+
 func TestFoldersOfClassesAreNotLearnedAsGoodUnnoticed(t *testing.T) {
 	dir := writeTree(t, map[string]string{"red/a.png": "", "green/a.png": ""})
 	if _, err := Label([]string{dir}, false); !errors.Is(err, usage.Err) {
