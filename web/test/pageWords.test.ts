@@ -19,7 +19,6 @@ test('every key of a recipe has a word, and is replaced alone and in its path', 
 test.each([
   ['keep it below twice min_area_px', 'keep it below twice “smallest object”'],
   ['tools.cap.count.max: too low', '“maximum” of check cap: too low'],
-  ['a decision was withdrawn: learn again', 'a decision was withdrawn: teach again'],
   ['regions[2].repeat.rows: too many', '“rows” of box 3: too many'],
   [
     'reference.symmetry: set align to rigid or none, or remove the regions',

@@ -83,7 +83,6 @@ export function inPageWords(message: string): string {
   let previous = ''
   return message
     .replaceAll(/\bkey "(\w+_\w+)"/g, 'key $1')
-    .replaceAll('learn again', 'teach again')
     .replaceAll(alignment, alignmentInWords)
     .replaceAll(tokens, (token) => {
       // In "recipe frame", the second word is a name that a person chose.

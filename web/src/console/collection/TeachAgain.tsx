@@ -27,7 +27,7 @@ interface Props {
 interface Options {
   wholeCrop?: boolean
   decisions?: boolean
-  /** Repeats the last request, whose model is not trained again, and saves its draft. */
+  /** Repeats the last request, and saves its draft. The model is trained again only if its images have changed. */
   acceptOutliers?: boolean
 }
 
@@ -40,6 +40,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   const stopping = useRequest()
   const [job, setJob] = useState({ id: '', model: '', tool: '', options: {} as Options })
   const [taught, setTaught] = useState<TeachCollectionResponse>()
+  const [accepted, setAccepted] = useState<string[]>([])
   const [switched, setSwitched] = useState<Record<string, boolean>>({})
   const ignoresColour = (tool: string) => switched[tool] ?? summary.colours[tool] === 'ignored'
   const path = { name: job.model }
@@ -48,8 +49,8 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
       .value ?? {}
   const { taughtTools: tools, relabelled, refusedGood } = summary
   const decisions = summary.goodDecisions + summary.badDecisions
-  // A model that has learned outliers gets no draft until they are accepted.
-  const outliers = taught && !taught.draft ? taught.outliers : []
+  // The tab does not move on to the draft until a person has accepted every outlier that the model has learned.
+  const outliers = taught?.outliers.filter((id) => !accepted.includes(id)) ?? []
   const shown = taught && (taught.draft === draft || outliers.length > 0) ? taught : undefined
   const { notes = [], rejectNotes = [], report, comparison } = shown ?? {}
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
@@ -72,9 +73,18 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         body,
         signal,
       })
+      // Operators go on deciding, so the repeated request may have learned outliers that nobody has seen yet.
+      const seen = options.acceptOutliers ? outliers : []
       setTaught(response)
-      if (response.draft) onTaught(response.draft)
+      setAccepted(seen)
+      if (response.draft && response.outliers.every((it) => seen.includes(it)))
+        onTaught(response.draft)
     })
+  const acceptOutliers = () => {
+    if (!taught?.draft) return void teach(job.tool, { ...job.options, acceptOutliers: true })
+    setAccepted(taught.outliers)
+    onTaught(taught.draft)
+  }
   const stop = () =>
     stopping.run(async () => {
       request.cancel()
@@ -132,10 +142,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
         )}
         <NamedImages ids={outliers} label={text.outlierImages}>
           <p>{text.outliers(outliers.length)}</p>
-          <Button
-            disabled={request.busy}
-            onClick={() => teach(job.tool, { ...job.options, acceptOutliers: true })}
-          >
+          <Button disabled={request.busy} onClick={acceptOutliers}>
             {text.acceptOutliers}
           </Button>
         </NamedImages>
