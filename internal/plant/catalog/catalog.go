@@ -68,7 +68,7 @@ type Catalog struct {
 	versions    *Versions // versions is set by NewVersions. If it is nil, model versions never change.
 	// gate tests each recipe or model change before it goes into production. If gate is nil, every change is allowed.
 	gate Gate
-	// learner proposes recipe thresholds for models that Assay has retrained. It may be nil.
+	// rejectNotes says what a change of a taught model does to the verdict FAIL. It may be nil.
 	rejectNotes func(draft.Effect) []inspection.Problem
 	// releaseConditions is the cache for conditionsOf. It maps a recipe revision's digest to its *releaseConditions.
 	releaseConditions sync.Map
