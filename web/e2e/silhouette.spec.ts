@@ -77,7 +77,7 @@ test('teaching shows its crop, and the editor offers both locators', async ({
   await page.getByLabel('Symmetry').selectOption('')
   await review.button('Add a check').click()
   await expect(review.button(/^Colour/)).toBeVisible()
-  await expect(review.button(/^A level or an edge Not available with a silhouette/)).toBeDisabled()
+  await expect(review.button(/^A level Not available with a silhouette/)).toBeDisabled()
   await expect(page.getByText('not exact enough to measure a level')).toBeInViewport()
   await review.screenshot('editor-add-silhouette')
   await review.button('Change how the part is located').click()

@@ -136,9 +136,11 @@ func (e editorSession) uploadTen(t *testing.T, pattern string) []string {
 	return e.uploadGood(e.name, files) // The requests carry the labels.
 }
 
-// TestEverydayTimeOfSetLimits reports the CPU time of the button for ten good and ten bad images. Some bad images have
-// faults that a check cannot see, so that each check tries all of its candidates.
+// TestEverydayTimeOfSetLimits compares the CPU time of the button with that of one test, for ten good and ten bad
+// images. It is a bar of `make eval SUITE=tools`. Some bad images have faults that a check cannot see, so that each
+// check tries all of its candidates.
 func TestEverydayTimeOfSetLimits(t *testing.T) {
+	const bar = 10
 	card := func(name, kind, settings string, box [4]int) editedCheck {
 		c := editedCheck{Check: autolimit.Check{Name: name}, kind: kind, box: box}
 		check(json.Unmarshal([]byte("{"+settings+"}"), &c.Settings))
@@ -173,7 +175,10 @@ func TestEverydayTimeOfSetLimits(t *testing.T) {
 		}
 		test := e.cpuTime(e.testOnce)
 		button := e.cpuTime(e.pressSetLimits)
-		t.Logf("%s: the button takes %v of CPU time, and one test %v, which is %.1f times as long (bar 10)",
-			job.name, button.Round(time.Millisecond), test.Round(time.Millisecond), float64(button)/float64(test))
+		t.Logf("%s: the button takes %v of CPU time, and one test %v, which is %.1f times as long (bar %d)",
+			job.name, button.Round(time.Millisecond), test.Round(time.Millisecond), float64(button)/float64(test), bar)
+		if button > bar*test {
+			t.Errorf("MISSED: %s: the button takes more than %d times the CPU time of one test", job.name, bar)
+		}
 	}
 }

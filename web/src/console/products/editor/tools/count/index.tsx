@@ -4,9 +4,10 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
+import { isProposed, setProposed } from '../../proposal.ts'
 import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
-import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
+import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts as colourTexts } from '../colour/i18n/index.ts'
 import { texts } from './i18n/index.ts'
@@ -24,6 +25,24 @@ const pinAreas = (tool: Path) => (yaml: string) =>
     (text, [key, area]) => (area ? setValue(text, [...tool, 'count', key], area) : text),
     yaml,
   )
+
+/**
+ * Lets objects pass that are not round. Without a diameter, the largest area must be less than twice the smallest, or
+ * two touching objects could pass as one. Proposed areas are narrowed to that ratio, and typed areas stay.
+ */
+function dropDiameter(yaml: string, tool: Path): string {
+  const widestRatio = 1.95
+  const at = (key: string) => [...tool, 'count', key]
+  const recipe = parseRecipe(yaml)!
+  if (!textAt(recipe, at('diameter_px'))) return yaml
+  const dropped = removeValue(pinAreas(tool)(yaml), at('diameter_px'))
+  const { min_area_px: min, max_area_px: max } = areasOf(recipe, tool)
+  const mayNarrow = ['min_area_px', 'max_area_px'].every((key) => isProposed(recipe, at(key)))
+  if (max < 2 * min || !mayNarrow || valueAt(recipe, at('enclosed'))) return dropped
+  const least = Math.ceil(Math.sqrt((min * max) / widestRatio))
+  const raised = setProposed(dropped, at('min_area_px'), least)
+  return setProposed(raised, at('max_area_px'), Math.floor(widestRatio * least))
+}
 
 function CountSettings({ path }: ToolFormProps) {
   const text = useTexts(texts)
@@ -86,20 +105,21 @@ function Segmentation({ path }: ToolFormProps) {
       <FlagSetting label={text.shadingCorrection} path={at('shading_correction')} />
       <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
       <FlagSetting label={text.enclosed} path={at('enclosed')} />
-      <Appearance at={at} />
+      <Appearance path={path} />
     </>
   )
 }
 
 /** The limits of the shape and the colour, as far as the template's objects were alike. */
-function Appearance({ at }: { at(...keys: Path): Path }) {
+function Appearance({ path }: { path: Path }) {
   const text = useTexts(texts)
   const colour = useTexts(colourTexts)
   const { recipe, changeText } = useEditing()
+  const at = (...keys: Path) => [...path, 'count', ...keys]
   const has = (key: string) => listAt(recipe, at(key)).length > 0
   const features = Object.entries(text.shapeLimits).filter(([key]) => has(key))
   const allowAnyShape = (yaml: string) =>
-    features.reduce((edited, [key]) => setValue(edited, at(key), 'any'), yaml)
+    features.reduce((edited, [key]) => setValue(edited, at(key), 'any'), dropDiameter(yaml, path))
   const allowAnyColour = (yaml: string) =>
     removeValue(setValue(yaml, at('colour'), 'any'), at('max_delta_e'))
   return (
@@ -115,7 +135,7 @@ function Appearance({ at }: { at(...keys: Path): Path }) {
         )}
       </div>
       <div className="button-row">
-        {features.length > 0 && (
+        {(features.length > 0 || textAt(recipe, at('diameter_px'))) && (
           <button className="button-secondary" onClick={() => changeText(allowAnyShape)}>
             {text.anyShape}
           </button>
