@@ -135,8 +135,9 @@ function drawBottle({ level = 145, grey = 120, top = 200 }): string {
   const image = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
   const pen = image.getContext('2d')!
   for (const [y, colour] of [
-    [0, `rgb(${top} ${top} ${top})`],
-    [120, `rgb(${grey} ${grey} ${grey})`],
+    // The glass has a faint tint, because a colour channel refuses the image of a mono camera.
+    [0, `rgb(${top} ${top} ${top - 3})`],
+    [120, `rgb(${grey} ${grey} ${grey - 3})`],
     [level, `rgb(${grey + 30} ${grey} 30)`],
   ] as const) {
     pen.fillStyle = colour

@@ -32,7 +32,7 @@ test('a contained board shows why it is held, and what was found', async ({ node
     (await fetch(`${node.url}v1/interlock?line=demo&station=aoi&serial=${serial}`)).status
   const defective = readBoards(node).filter((board) => board.defects.length > 0)
   // The node runs on a copy of the prepared folder, which counts as a restore.
-  await node.cli(['release', '--all', '--reason=a copy'])
+  await node.cli(['free', '--all', '--reason=a copy'])
   const dryRun = await node.cli(['replay', recipe, '--contain', '--since=1h'])
   const [id] = /c-[0-9a-f]{8}/.exec(dryRun)!
   for (const { serial } of defective) {

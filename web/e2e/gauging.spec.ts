@@ -69,7 +69,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     const image = review.dialog.getByRole('img')
     let before = (await image.getAttribute('src'))!
     const bumped = dots.map(([x, y, size]) => [x === 13 && y === 11 ? x + 0.3 : x, y, size])
-    await take([await draw(bumped)], notJudged)
+    await take([await draw(bumped)]) // The gauge finds no circle in a grid, so the frame fails.
     await expect(image).not.toHaveAttribute('src', before)
     await review.button('Check this image').click()
     await expect(review.dialog.getByRole('alert')).toContainText('circled in red (1)')
@@ -78,7 +78,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await review.button('Try again').click()
 
     before = (await image.getAttribute('src'))!
-    await take([await draw(dots)], notJudged)
+    await take([await draw(dots)])
     await expect(image).not.toHaveAttribute('src', before)
     await review.button('Check this image').click()
     await expect(review.dialog).toContainText(/192 dots found.*about 32.0 × 24.0 mm/)

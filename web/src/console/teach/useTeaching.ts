@@ -187,8 +187,9 @@ export function useTeaching(options: Options) {
     if (saved.joined) setJoined(saved.joined)
     if (saved.lost.length > 0) setProblem(text.unreadable(saved.lost.join(', ')))
     const sent = select(saved.samples)
-    if (saved.job?.key === keyOf(sent, saved.settings))
+    if (saved.job?.key === keyOf(sent, saved.settings)) {
       run(saved.job, sent, saved.settings, saved.joined)
+    }
   }
   const hasBegun = useRef(false) // effects run again when a hidden page is shown
   useEffect(() => {

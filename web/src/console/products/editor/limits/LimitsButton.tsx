@@ -73,7 +73,8 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
       </div>
     </div>
   )
-  const step = limits.isChoosing ? text.choosing : proposal ? text.trying : text.measuring
+  const laterStep = proposal ? text.trying : text.measuring
+  const step = limits.isChoosing ? text.choosing : laterStep
   const emptyChecks = [...new Set(outcome?.stopped.flatMap((it) => it.emptyChecks))]
   const stoppedBy = (check: string) =>
     outcome!.stopped.filter((it) => it.emptyChecks.includes(check))
