@@ -51,6 +51,9 @@ func TestEveryTableSaysHowItSurvivesARestore(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^CREATE (?:UNLOGGED )?TABLE (\w+)`).FindAllSubmatch(schema, -1) {
 			tables = append(tables, string(m[1]))
 		}
+		for _, m := range regexp.MustCompile(`(?m)^DROP TABLE (\w+)`).FindAllSubmatch(schema, -1) {
+			tables = slices.DeleteFunc(tables, func(table string) bool { return table == string(m[1]) })
+		}
 	}
 	slices.Sort(tables)
 	documented := slices.Sorted(maps.Keys(survival(t)))

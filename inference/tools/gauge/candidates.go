@@ -152,8 +152,8 @@ func (c candidate) hasEdgeOf(other candidate) bool {
 	return c.channel == other.channel && math.Abs(c.quantile(0.5, offset)-other.quantile(0.5, offset)) <= sameEdgePx
 }
 
-// ranked rates the allowed settings as a proposal does, and returns the best first. Those that keep the present edge
-// come before all others, so that a check which merely misses some good parts does not jump to a shadow.
+// ranked rates the allowed settings as a proposal does, and returns the best first. If the check misses its edge in
+// some good images, the settings that keep that edge come before all others, so that it does not jump to a shadow.
 func (e examples) ranked(ctx context.Context, current feature, mayChange func(string) bool) (all []candidate) {
 	// Thresholds and shades mean something else in another channel.
 	mayChangeChannel := !slices.ContainsFunc(
@@ -172,6 +172,7 @@ func (e examples) ranked(ctx context.Context, current feature, mayChange func(st
 	f.grey = [2]greyRange{}
 	f.smoothingPx = cmp.Or(current.smoothingPx, defaultSmoothingPx)
 	keepsEdge := e.sharingEdgeOf(f)
+	missesGoodParts := !e.findsEdgeInAll(current)
 	faintest := e.faintest(f)
 	for _, f.channel = range e.channelsFor(e.good[0]) {
 		f.smoothingPx = cmp.Or(current.smoothingPx, defaultSmoothingPx)
@@ -190,7 +191,7 @@ func (e examples) ranked(ctx context.Context, current feature, mayChange func(st
 			if c.score == 0 || !isAllowed(c) {
 				continue
 			}
-			if keepsEdge(c.feature) {
+			if missesGoodParts && keepsEdge(c.feature) {
 				c.score *= 1e6
 			}
 			all = append(all, c)
