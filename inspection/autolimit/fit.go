@@ -301,7 +301,7 @@ func (f *fitting) choose(ctx context.Context, k int, c Check) (choice Choice, fo
 			continue
 		}
 		f.judgeBad(t)
-		if o := f.outcomeOf(k, t); f.isBetter(o, choice.After) {
+		if o := f.outcomeOf(k, t); f.isBetter(o, choice.After) && !isSlightGain(o, before) {
 			f.present[k] = t
 			choice.Patch = changes
 			choice.After = o
@@ -328,6 +328,14 @@ func (f *fitting) isBetter(a, b Outcome) bool {
 	}
 	// Good images alone prove nothing, because a bottle's rib looks even steadier than its level.
 	return a.StoppedBad > 0 && a.StoppedGood < b.StoppedGood
+}
+
+// isSlightGain reports whether a candidate changes neither kind of mistake, and stops less than 1.5 times as many bad
+// images as the present settings. Other checks already stop the additional images, and almost any change catches a few
+// images of their faults, so such a gain does not show that the present settings look at the wrong thing.
+func isSlightGain(candidate, present Outcome) bool {
+	return candidate.Escapes == present.Escapes && candidate.StoppedGood == present.StoppedGood &&
+		2*candidate.StoppedBad < 3*present.StoppedBad
 }
 
 // examples returns evenly spaced regions of the good images that are no outliers.

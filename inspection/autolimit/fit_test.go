@@ -82,6 +82,9 @@ func TestFitKeepsThePresentSettingsUnlessTheImagesShowBetterOnes(t *testing.T) {
 	}
 	good := frames(10, 100, 50, 100)
 	onlyCandidateSees := frames(1, 100, 90, 100)
+	bothSee := func(n int, others ...byte) []tooltest.Frame {
+		return append(frames(n, 200, 90, 100), frames(1, others...)...)
+	}
 	for name, c := range map[string]struct {
 		proposed  string
 		good, bad []tooltest.Frame
@@ -89,6 +92,10 @@ func TestFitKeepsThePresentSettingsUnlessTheImagesShowBetterOnes(t *testing.T) {
 	}{
 		"fewer bad images pass":         {marked, good, onlyCandidateSees, true},
 		"the check stops more of them":  {marked, good, frames(1, 100, 90, 200), true},
+		"it stops 3 instead of 2":       {marked, good, bothSee(2, 100, 90, 200), true},
+		"4 instead of 3 is too slight":  {marked, good, bothSee(3, 100, 90, 200), false},
+		"unless the fourth would pass":  {marked, good, bothSee(3, 100, 90, 100), true},
+		"or a false call ends":          {marked, tenWith(1, 0, 50, 100), bothSee(3, 100, 90, 200), true},
 		"escapes come first":            {marked, good, append(frames(1, 200, 50, 100), frames(2, 100, 90, 200)...), false},
 		"the other check gets limits":   {marked, tenWith(5, 100, 50, 104), frames(1, 100, 90, 103), true},
 		"a tie":                         {marked, good, frames(1, 200, 90, 100), false},

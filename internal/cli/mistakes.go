@@ -36,15 +36,15 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 		change(before.GetMissed(), before.GetBad(), now.GetMissed(), now.GetBad()),
 		change(before.GetFalseCalls(), before.GetGood(), now.GetFalseCalls(), now.GetGood()))
 	var notes []string
-	note := func(n int32, what string) {
+	note := func(n int32, format string) {
 		if n > 0 {
-			notes = append(notes, fmt.Sprint(n, " ", what))
+			notes = append(notes, fmt.Sprintf(format, n))
 		}
 	}
-	note(now.GetFitted(), "chose the settings")
-	note(now.GetTaught(), "taught")
-	note(now.GetBadFromLine(), "bad from the line")
-	note(now.GetPending(), "not tested yet")
+	note(now.GetFitted(), "limits set from %d of these images")
+	note(now.GetTaught(), "%d taught")
+	note(now.GetBadFromLine(), "%d bad from the line")
+	note(now.GetPending(), "%d not tested yet")
 	if len(notes) > 0 {
 		line += " (" + strings.Join(notes, ", ") + ")"
 	}

@@ -231,7 +231,7 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
     writeFileSync(node.path('lamp.yaml'), edited.replace('110, max: 150', '90, max: 135'))
     await node.cli(['recipes', 'apply', 'lamp.yaml', '--base=2', '--reason=Fitted'])
     await tile.click()
-    const noted = `${released} (7 chose the settings)`
+    const noted = `${released} (limits set from 7 of these images)`
     for (const place of [header, strip]) await expect(place).toContainText(noted)
     await header.getByText(released).click()
     await auditConsole(review, 'mistakes-fitted', { quick: true })

@@ -10,7 +10,7 @@ export const en = {
     untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
     aside: (notes: string[]) => `(${notes.join(', ')})`,
     notes: {
-      fitted: (n: number) => `${n} chose the settings`,
+      fitted: (n: number) => `limits set from ${n} of these images`,
       taught: (n: number) => `${n} taught`,
       badFromLine: (n: number) => `${n} bad from the line`,
       pending: (n: number) => `${n} not tested yet`,

@@ -9,7 +9,7 @@ export const zh: typeof en = {
     untested: (n) => `尚未测试的已标注图像：${n} 张。`,
     aside: (notes) => `（${notes.join('，')}）`,
     notes: {
-      fitted: (n) => `${n} 张参与了设置的选择`,
+      fitted: (n) => `其中 ${n} 张图像曾用于设定限值`,
       taught: (n) => `${n} 张用于示教`,
       badFromLine: (n) => `${n} 张不良图像来自产线`,
       pending: (n) => `${n} 张尚未测试`,
