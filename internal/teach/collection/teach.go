@@ -36,7 +36,7 @@ func (s handlers) handleTeach(h *http.Request, r *teachRequest, files api.FormFi
 }
 
 func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
-	req := learn.Lesson{
+	req := learn.Request{
 		Grade:        r.GetGrade(),
 		Size:         int(r.GetSize()),
 		CycleTime:    r.GetCycleTime().AsDuration(),
@@ -71,7 +71,7 @@ func wantsDraft(r *teachRequest, made learn.Taught) bool {
 	return !r.GetDryRun() && !r.GetNoDraft() && (len(made.Outliers) == 0 || r.GetAcceptOutliers())
 }
 
-func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Lesson) (*teachResponse, error) {
+func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Request) (*teachResponse, error) {
 	req.Name = r.GetRecipe()
 	req.ReviewShare = r.GetReviewShare()
 	req.Align.WholeCrop = r.GetWholeCrop()
@@ -94,7 +94,7 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Le
 }
 
 // setAreas copies the choices about what a new product's model sees. The error wraps inspection.ErrInvalid.
-func setAreas(req *learn.Lesson, m *assayv1.NewProduct) error {
+func setAreas(req *learn.Request, m *assayv1.NewProduct) error {
 	const minBoxSide, maxCoordinate = 16, 100_000
 	req.Align.Choice = cmp.Or(teach.AlignChoice(m.GetAlign()), teach.AlignAuto)
 	req.Align.AnyAngle = m.GetAnyAngle()
@@ -126,7 +126,7 @@ func setAreas(req *learn.Lesson, m *assayv1.NewProduct) error {
 func (d Deps) teachEdited(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.Lesson,
+	req learn.Request,
 	files api.FormFiles,
 ) (*teachResponse, error) {
 	edited, err := trial.EditedDraft(files, r.GetEdited())
@@ -142,7 +142,7 @@ func (d Deps) teachEdited(
 }
 
 // teachVersion teaches a model of the active version or of a saved draft again.
-func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Lesson) (*teachResponse, error) {
+func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Request) (*teachResponse, error) {
 	v, err := d.version(ctx, r)
 	if err != nil {
 		return nil, err
@@ -176,7 +176,7 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Lesso
 func (d Deps) teachTool(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.Lesson,
+	req learn.Request,
 	edited draft.Request,
 ) (made learn.Taught, err error) {
 	change := &edited.Recipes[0]
@@ -226,11 +226,31 @@ func (d Deps) teachTool(
 func fitToFirstVersion(made *learn.Taught, r *inspection.Recipe) (err error) {
 	made.Changes = nil
 	made.RejectNotes = nil
+	if made.Limits.MinMean != nil && r.Image.MinMean == nil && r.Image.MaxMean == nil {
+		addBrightnessLimits(made)
+	}
 	if made.Report == nil || r.Budget >= min(2*made.Report.Choice.PartTime, made.Report.Choice.Budget) {
 		return nil
 	}
 	made.Recipe.YAML, err = recipe.SetBudget(made.Recipe.YAML, made.Report.Choice.Budget)
 	return err
+}
+
+// addBrightnessLimits writes the image limits of a new classifier into its recipe, so that a failed lamp does not count
+// as a run of bad parts. If the recipe has no section `image` to edit, a note names the limits instead.
+func addBrightnessLimits(made *learn.Taught) {
+	lowest, highest := *made.Limits.MinMean, *made.Limits.MaxMean
+	text, err := recipe.SetLimit(made.Recipe.YAML, maxMean, highest)
+	if err == nil {
+		text, err = recipe.SetLimit(text, minMean, lowest)
+	}
+	if err != nil {
+		const format = "The recipe has no image limits, so it would not notice a failed lamp. " +
+			"Add image: {min_mean: %g, max_mean: %g}"
+		made.Notes = append(made.Notes, fmt.Sprintf(format, lowest, highest))
+		return
+	}
+	made.Recipe.YAML = text
 }
 
 // toolToTeach returns the named tool, or else a tool of the recipe's only model that is taught or still missing.

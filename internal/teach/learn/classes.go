@@ -145,7 +145,7 @@ func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []w
 func (s *Service) trainClassifier(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req Lesson,
+	req Request,
 ) (out Taught, trained worker.Trained, _ error) {
 	if req.DryRun {
 		return out, trained, fmt.Errorf("%w: model %s is a classifier, which has no dry run: leave out dry_run",
@@ -166,6 +166,7 @@ func (s *Service) trainClassifier(
 		leftOut.add("of this problem ("+trained.Sorted.Skipped[key]+")", key)
 	}
 	out.Classes = classReport(task, trained.Sorted, req.items)
+	out.Limits = trained.Limits
 	out.Notes = leftOut.notes()
 	return out, trained, nil
 }

@@ -70,7 +70,7 @@ func (c choice) regions(it inspection.TestItem, r *inspection.Recipe, model stri
 func (s *Service) withCollection(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req *Lesson,
+	req *Request,
 	given []inspection.TestItem,
 	earlier []*models.Model,
 ) (notes []string, err error) {
@@ -209,7 +209,7 @@ func (c choice) chooseTeaching(
 }
 
 // checkEnough refuses a request whose chosen images cannot give a model.
-func (p Lesson) checkEnough(r *inspection.Recipe) error {
+func (p Request) checkEnough(r *inspection.Recipe) error {
 	ordinary := 0
 	for _, it := range p.items {
 		if p.choice.groupOf(it) == chosenGood {

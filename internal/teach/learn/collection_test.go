@@ -71,7 +71,7 @@ func TestTeachingTakesTheNewestImagesAndDecisionsDisplaceNoOrdinaryOnes(t *testi
 	if counts, _ = choose(tray); !maps.Equal(counts, map[group]int{chosenBad: 75, chosenGood: 75}) {
 		t.Errorf("got %v, want 1,500 crops, half of them of ordinary good trays", counts)
 	}
-	req := Lesson{items: items[403:], choice: c}
+	req := Request{items: items[403:], choice: c}
 	if err := req.checkEnough(wholeFrames); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a model from decisions alone: got %v, want a refusal", err)
 	}
@@ -98,7 +98,7 @@ func TestTeachingAgainDropsNoExampleSilently(t *testing.T) {
 
 func TestImagesOfOnePartShareAFold(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var req Lesson
+		var req Request
 		for i := range rapid.IntRange(10, 40).Draw(t, "frames") {
 			it := inspection.TestItem{
 				ID:     fmt.Sprint("r", i),

@@ -48,7 +48,7 @@ func (s *Service) trainAndCompare(
 	p product,
 	task worker.TrainTask,
 	images worker.Source,
-	req Lesson,
+	req Request,
 ) (out Taught, trained worker.Trained, err error) {
 	r := task.For
 	c := &comparison{task: task, items: req.items, learned: map[string]bool{}, statedShare: r.ReviewShare}

@@ -28,7 +28,7 @@ const (
 func (s *Service) trainProduct(
 	ctx context.Context,
 	_ *inspection.Recipe,
-	req Lesson,
+	req Request,
 ) (out Taught, trained worker.Trained, _ error) {
 	task, err := s.firstTask(req)
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *Service) trainProduct(
 	return out, trained, err
 }
 
-func validate(req Lesson) error {
+func validate(req Request) error {
 	switch {
 	case !models.ValidName(req.Name) || len(req.Name) > maxNameLength:
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",

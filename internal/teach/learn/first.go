@@ -35,7 +35,7 @@ func (t *teaching) progressOf(model string) worker.Progress {
 }
 
 // firstTask returns the task for training a new model. The caller must add the training images.
-func (s *Service) firstTask(req Lesson) (t worker.TrainTask, err error) {
+func (s *Service) firstTask(req Request) (t worker.TrainTask, err error) {
 	t = worker.TrainTask{
 		Model:       req.Name,
 		Grade:       taught.Grade(req.Grade),
@@ -55,7 +55,7 @@ func (s *Service) firstTask(req Lesson) (t worker.TrainTask, err error) {
 	return t, err
 }
 
-func (p Lesson) choosesGrade() bool { return p.Grade == "" && p.Size == 0 && !p.DryRun }
+func (p Request) choosesGrade() bool { return p.Grade == "" && p.Size == 0 && !p.DryRun }
 
 // trainFirst trains a new model, and makes the progress available to API clients. If `choose` is nil,
 // the threshold comes from the training images alone.

@@ -36,7 +36,7 @@ type jobKey struct {
 
 // newJobKey hashes the request, including its images. Pass any other input that affects the result in `settings`, which
 // is hashed as JSON.
-func newJobKey(req Lesson, settings any) (jobKey, error) {
+func newJobKey(req Request, settings any) (jobKey, error) {
 	if err := inspection.ValidName("job", req.Job); err != nil {
 		return jobKey{}, err
 	}
@@ -66,7 +66,7 @@ type job struct {
 
 // Context returns the context to use for teaching. If the request has a job ID, teaching continues when the client
 // disconnects.
-func (p Lesson) Context(request context.Context) context.Context {
+func (p Request) Context(request context.Context) context.Context {
 	if p.Job == "" {
 		return request
 	}
@@ -77,7 +77,7 @@ func (p Lesson) Context(request context.Context) context.Context {
 // Jobs are identical if both req and settings match. The work runs on the calling goroutine.
 func (js *jobs) do(
 	ctx context.Context,
-	req Lesson,
+	req Request,
 	settings any,
 	work func(context.Context) (Taught, error),
 ) (none Taught, _ error) {

@@ -16,7 +16,7 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		region := "left"
 		finish := make(chan struct{})
 		answers := make(chan error, 2)
-		send := func(req Lesson) {
+		send := func(req Request) {
 			connection, disconnect := context.WithCancel(t.Context())
 			go func() {
 				ctx := req.Context(connection)
@@ -40,10 +40,10 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 				t.Errorf("%s: got %v after %d runs, want %v after %d", step, err, runs, wantErr, wantRuns)
 			}
 		}
-		send(Lesson{Name: "lid"})
+		send(Request{Name: "lid"})
 		want("without a job", context.Canceled, 1)
 
-		req := Lesson{Name: "lid", Job: "a", DryRun: true}
+		req := Request{Name: "lid", Job: "a", DryRun: true}
 		send(req)
 		js.cancel("lid", "a")
 		want("stopped", inspection.ErrRefused, 2)
@@ -57,7 +57,7 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		send(req)
 		want("repeated after its end", nil, 3)
 
-		send(Lesson{Name: "lid", Job: "a"})
+		send(Request{Name: "lid", Job: "a"})
 		want("taught with the key of the dry run", nil, 4)
 
 		for i, image := range []string{"one image", "another image"} {

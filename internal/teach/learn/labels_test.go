@@ -129,7 +129,7 @@ func (p *plant) teach(
 	t *testing.T, r *inspection.Recipe, decisions bool, earlier ...models.TrainingImage,
 ) (images []models.TrainingImage, notes string) {
 	t.Helper()
-	req := Lesson{Name: "seat", Decisions: decisions}
+	req := Request{Name: "seat", Decisions: decisions}
 	var versions []*models.Model
 	if len(earlier) > 0 {
 		versions = append(versions, &models.Model{Ref: inspection.ModelRef{Name: "seat", Version: "1"}})

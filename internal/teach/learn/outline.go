@@ -11,12 +11,12 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// maxCorners is the maximum number of corners of a part's outline in Lesson.Outline.
+// maxCorners is the maximum number of corners of a part's outline in Request.Outline.
 const maxCorners = 100
 
 // ignoredRegions returns the regions that a new product's recipe excludes from inspection: the boxes in p.Ignore, and
 // everything outside p.Outline. The argument is the size of a frame.
-func (p Lesson) ignoredRegions(size inspection.Size) (regions []inspection.Region) {
+func (p Request) ignoredRegions(size inspection.Size) (regions []inspection.Region) {
 	add := func(name string, i int, polygon inspection.Polygon) {
 		name = fmt.Sprintf("%s-%d", name, i+1)
 		regions = append(regions, inspection.Region{Name: name, Exclude: true, Polygon: polygon})
@@ -32,7 +32,7 @@ func (p Lesson) ignoredRegions(size inspection.Size) (regions []inspection.Regio
 
 // blindBoxes returns the image areas that p's model should ignore. The frame `first` is used only to find the image
 // size.
-func (p Lesson) blindBoxes(
+func (p Request) blindBoxes(
 	ctx context.Context,
 	first worker.Frame,
 	images worker.Source,

@@ -15,7 +15,7 @@ import (
 
 // restrict keeps only the images that the request names, if it names any. The notes name the images for teaching that
 // the request has passed over, and those of the request that are not for teaching.
-func (p Lesson) restrict(items []inspection.TestItem) (named []inspection.TestItem, notes []string, _ error) {
+func (p Request) restrict(items []inspection.TestItem) (named []inspection.TestItem, notes []string, _ error) {
 	if len(p.Only) == 0 {
 		return items, nil, nil
 	}
@@ -76,7 +76,7 @@ func originOf(it inspection.TestItem) models.TrainingImage {
 
 // addExamples adds a training example to the task for each of req.items, or for each of its regions that the model
 // learns. It also records which images show the same physical part. The returned Source loads the images.
-func (s *Service) addExamples(t *worker.TrainTask, req Lesson) worker.Source {
+func (s *Service) addExamples(t *worker.TrainTask, req Request) worker.Source {
 	images := map[string]inspection.ImageInfo{}
 	parts := partGroups{}
 	for i, it := range req.items {

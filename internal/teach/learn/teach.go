@@ -22,7 +22,7 @@ import (
 //
 // Errors wrap inspection.ErrInvalid, ErrExists or ErrRefused. For example, Teach refuses to train a model that was
 // imported, or that another recipe also uses.
-func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req Lesson) (none Taught, _ error) {
+func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req Request) (none Taught, _ error) {
 	isNew := r == nil
 	train, check := s.trainSurface, func() error { return s.checkTeachable(r, req.Name) }
 	if isNew {
@@ -87,7 +87,7 @@ func withOmissions(err error, notes []string) error {
 
 // replacedVersions returns the versions whose examples the new version must not drop silently. These are the one in
 // production, and the one on which the request builds.
-func (s *Service) replacedVersions(req Lesson) (versions []*models.Model) {
+func (s *Service) replacedVersions(req Request) (versions []*models.Model) {
 	if p, ok := s.product(req.Name); ok {
 		versions = append(versions, p.model)
 	}
@@ -98,12 +98,12 @@ func (s *Service) replacedVersions(req Lesson) (versions []*models.Model) {
 }
 
 // trainer trains one kind of model from req.items.
-type trainer func(ctx context.Context, r *inspection.Recipe, req Lesson) (Taught, worker.Trained, error)
+type trainer func(ctx context.Context, r *inspection.Recipe, req Request) (Taught, worker.Trained, error)
 
 func (s *Service) trainAndStore(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req Lesson,
+	req Request,
 	train trainer,
 ) (none Taught, _ error) {
 	done, err := s.acquireTrainingSlot(ctx)
@@ -136,7 +136,7 @@ func (s *Service) trainAndStore(
 func (s *Service) trainSurface(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req Lesson,
+	req Request,
 ) (out Taught, trained worker.Trained, _ error) {
 	task, err := s.toolTask(ctx, r, req)
 	if err != nil {
@@ -172,7 +172,7 @@ func (s *Service) trainSurface(
 
 // newOutliers returns the IDs of the decisions that were learned as good for the first time, although they are unlike
 // most training images. Such an image may show an empty fixture that an operator has cleared by mistake.
-func newOutliers(req Lesson, examples []worker.Example, outliers []string) (ids []string) {
+func newOutliers(req Request, examples []worker.Example, outliers []string) (ids []string) {
 	for _, e := range examples {
 		it := req.items[e.Image]
 		isNew := len(e.Origin.Operators) > 0 && !hasAny(req.choice.learned, imageKeys(it))
@@ -219,7 +219,7 @@ func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 }
 
 // toolTask returns the training task for a recipe's model. The caller adds the examples.
-func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req Lesson) (t worker.TrainTask, err error) {
+func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req Request) (t worker.TrainTask, err error) {
 	if t, err = s.firstTask(req); err != nil {
 		return t, err
 	}
@@ -249,7 +249,7 @@ func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req Lesson
 
 // inherit makes t reuse the active model's backbone, grade and input size. If req has a cycle time, only the backbone
 // is reused, because training then chooses the grade and size that fit.
-func inherit(t *worker.TrainTask, active *models.Model, req Lesson) error {
+func inherit(t *worker.TrainTask, active *models.Model, req Request) error {
 	files, err := active.Contents()
 	if err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Lesson is a request to teach a model from the images of a product's collection.
-type Lesson struct {
+// Request is a request to teach a model from the images of a product's collection.
+type Request struct {
 	Name string // Name is the model's name, which for a new product is also that of the recipe.
 	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
 	Grade string
@@ -43,7 +43,7 @@ type Lesson struct {
 	By     string // the requester's name
 }
 
-// Taught is the response to Lesson.
+// Taught is the response to Request.
 type Taught struct {
 	Model  inspection.ModelRef     // zero if nothing was saved
 	Report *worker.Report          // nil after a dry run
@@ -53,6 +53,8 @@ type Taught struct {
 	Notes  []string                // remaining steps for the user
 	// Classes contains the cross-validation of a classifier, and is nil for a surface model.
 	Classes *assayv1.ClassReport
+	// Limits has the range of brightness that admits all examples. It is set only for a classifier of whole images.
+	Limits inspection.ImageLimits
 	// Changes has the thresholds that the recipe needs with the new version.
 	Changes []inspection.RuleChange
 	// RejectNotes says what becomes of the verdict FAIL with those thresholds. See Service.RejectNotes.

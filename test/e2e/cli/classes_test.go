@@ -66,6 +66,8 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 		return assay("stream", "--budget=60s", "-r", recipe, filepath.Join(caps, class, "all"))
 	}
 	testutil.WantText(t, stream("caps", "red"), "PASS", " red")
+	writeCaps(t, filepath.Join(dir, "unlit"), color.RGBA{A: 255})
+	testutil.WantText(t, assay("stream", "--budget=60s", "-r", "caps", filepath.Join(dir, "unlit")), "min_mean")
 	testutil.WantText(t, stream("halves", "green"), "FAIL", "wrong_class")
 	testutil.WantText(
 		t,

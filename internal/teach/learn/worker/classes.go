@@ -3,9 +3,12 @@ package worker
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
@@ -59,8 +62,52 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg teach.Config, image
 	if m.LessAccurate() && t.Grade == "" {
 		out.Report.Choice.Fallback = teach.NoBackbone
 	}
+	if t.For.Classifier != nil {
+		taught := slices.DeleteFunc(
+			slices.Clone(t.New),
+			func(e Example) bool { return out.Sorted.Answers[e.Key()] == "" },
+		)
+		if out.Limits, err = brightnessLimits(ctx, cfg, taught, images); err != nil {
+			return out, err
+		}
+	}
 	out.Files, out.Training, err = m.Version(ctx, cfg, models.Training{}, origins)
 	return out, err
+}
+
+// brightnessLimits returns wide limits for the mean brightness of a frame. They admit the examples of every class, so
+// that an empty nest that is a class of its own still counts as a fault of the part.
+func brightnessLimits(
+	ctx context.Context,
+	cfg teach.Config,
+	examples []Example,
+	images Source,
+) (limits inspection.ImageLimits, _ error) {
+	w, err := imaging.NewWorker(cfg.Limits)
+	if err != nil {
+		return limits, err
+	}
+	defer w.Close()
+	pixels := imaging.NewImage()
+	defer pixels.Close()
+	lowest, highest := float64(math.MaxUint8), 0.0
+	for _, e := range examples {
+		im, err := images(ctx, string(e.ID))
+		if err == nil {
+			err = w.Decode(im, imaging.Gray, pixels)
+		}
+		if err != nil {
+			return limits, err
+		}
+		facts, err := w.Measure(pixels)
+		if err != nil {
+			return limits, err
+		}
+		own := autolimit.FirstImageLimits(&facts)
+		lowest = min(lowest, own["min_mean"])
+		highest = max(highest, own["max_mean"])
+	}
+	return inspection.ImageLimits{MinMean: &lowest, MaxMean: &highest}, nil
 }
 
 // ofExpectedSize returns a Source that refuses an image of another size than r expects, because r's regions would cut
