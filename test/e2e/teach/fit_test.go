@@ -64,6 +64,11 @@ func TestLabelledImagesChooseTheSettingsAndAreNoIndependentDefects(t *testing.T)
 		t.Errorf("got %v, want settings that stop the underfilled bottle", tool)
 	}
 
+	// The recipe still looks at the rib, so it is released before the gate knows a bad bottle.
+	stream := must(assayv1.NewRecipeServiceClient(l.Conn()).ApplyRecipe(l.Context()))
+	fitted := fmt.Sprintf("%sfitted_to: %s\n", text, must(json.Marshal(got.GetShortIds())))
+	check(stream.Send(&assayv1.ApplyRecipeRequest{Yaml: fitted, By: "eve", Reason: "test"}))
+	must(stream.CloseAndRecv())
 	bad := []*assayv1.LabelledFile{
 		{Name: "low.jpg", Defective: true},
 		{Name: "empty.jpg", Defective: true},
@@ -72,10 +77,6 @@ func TestLabelledImagesChooseTheSettingsAndAreNoIndependentDefects(t *testing.T)
 	if short := got.GetShortIds()[8]; short != inspection.ShortID(ids[0]) {
 		t.Errorf("the file had the short id %s, but has joined the collection as %s", short, ids[0])
 	}
-	stream := must(assayv1.NewRecipeServiceClient(l.Conn()).ApplyRecipe(l.Context()))
-	fitted := fmt.Sprintf("%sfitted_to: %s\n", text, must(json.Marshal(got.GetShortIds())))
-	check(stream.Send(&assayv1.ApplyRecipeRequest{Yaml: fitted, By: "eve", Reason: "test"}))
-	must(stream.CloseAndRecv())
 	collections := assayv1.NewCollectionServiceClient(l.Conn())
 	summary := must(
 		collections.GetCollection(l.Context(), &assayv1.GetCollectionRequest{Recipe: "bottle"}),
