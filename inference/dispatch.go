@@ -99,7 +99,9 @@ func (r *replica) runReservation(p schedule.Reservation[Session]) *schedule.Rese
 
 // reserve tells the scheduler about samples that will be passed to dispatcher.do later. Forecasts allow for these samples
 // until the returned function is called.
-func (t *dispatcher) reserve(p schedule.Reservation[Session]) (reserved *schedule.Reservation[Session], release func()) {
+func (t *dispatcher) reserve(
+	p schedule.Reservation[Session],
+) (reserved *schedule.Reservation[Session], release func()) {
 	reserved = t.replica.runReservation(p)
 	return reserved, t.replica.device.batcher.Reserve(reserved)
 }

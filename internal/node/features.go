@@ -47,13 +47,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Tap:     &n.liveFrames,
 		Log:     n.log,
 	})
-	addons := addon.New(addon.Deps{
-		Plant:     n.plant,
-		Registry:  n.models,
-		Peers:     modelPeers{n},
-		Runtime:   n.runtime,
-		ModelsDir: n.cfg.Models.Dir,
-	})
+	addons := n.newAddons()
 	learner := learn.New(learn.Deps{
 		Node:     n.cfg.Name(),
 		Backbone: addons.Backbone,
@@ -112,6 +106,16 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.activityFeature(),
 	}
 	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})
+}
+
+func (n *Node) newAddons() *addon.Service {
+	return addon.New(addon.Deps{
+		Plant:     n.plant,
+		Registry:  n.models,
+		Peers:     modelPeers{n},
+		Runtime:   n.runtime,
+		ModelsDir: n.cfg.Models.Dir,
+	})
 }
 
 // openCollections completes deps, and adds the features that test a product and set its thresholds.

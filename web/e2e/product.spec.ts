@@ -302,7 +302,9 @@ test('each kind of check passes the template at once, and shows why a bad part f
     await page.getByLabel('PLC value 2').scrollIntoViewIfNeeded()
     await auditConsole(review, 'product-plc-values')
     await page.getByLabel('PLC value 0').selectOption('Not used')
-    await expect(await openYaml(review)).toContainText(/- none\s*- \{region: count, value: count\}/)
+    const text = await openYaml(review)
+    await text.press('Control+End') // only the lines near the visible ones are rendered
+    await expect(text).toContainText(/- none\s*- \{region: count, value: count\}/)
   })
 
   await test.step('a width, and then a distance', async () => {

@@ -25,12 +25,7 @@ func (g *checker) run(crop inspection.Crop) (measurement, error) {
 	if err != nil || m.refusal != nil {
 		return m, err
 	}
-	if frame, _ := crop.Frame(); noise.Fills(frame) {
-		m.refusal = refusef(noise.Refusal.Code, "%s", noise.Refusal.Text)
-		return m, nil
-	}
-	if g.needsColour() && blank.LacksColour(crop) {
-		m.refusal = refusef(blank.NoColour.Code, "%s", blank.NoColour.Text)
+	if m.refusal = g.checkImage(crop); m.refusal != nil {
 		return m, nil
 	}
 	var edges []*edge
@@ -77,6 +72,17 @@ func (g *checker) run(crop inspection.Crop) (measurement, error) {
 		m.twoPoint, m.twoPointRefusal = g.features[0].twoPointSizes(m.first, m.second).medianFiltered(g.twoPointPx)
 	}
 	return m, nil
+}
+
+// checkImage refuses an image of pure noise, and a grey image if the calipers search in a colour channel.
+func (g *checker) checkImage(crop inspection.Crop) error {
+	if frame, _ := crop.Frame(); noise.Fills(frame) {
+		return refusef(noise.Refusal.Code, "%s", noise.Refusal.Text)
+	}
+	if g.needsColour() && blank.LacksColour(crop) {
+		return refusef(blank.NoColour.Code, "%s", blank.NoColour.Text)
+	}
+	return nil
 }
 
 // whyMissing explains why the calipers have found no edge. It returns "" if enough of them agree.

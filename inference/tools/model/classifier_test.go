@@ -12,9 +12,9 @@ import (
 
 const (
 	classifier = `model: m, sort: [{name: screw, number: 1, pass: true}, {name: 空孔, number: 7}], unsure: REVIEW`
-	head   = `{name: r, budget: 1s, image: {size: [9, 9]}, plc_values: [{region: image, value: class_number}], `
-	whole  = head + classifier + `}`
-	inTool = head + `regions: [{name: image, tool: t, box: [0, 0, 5, 5]}], tools: {t: {` + classifier + `}}}`
+	head       = `{name: r, budget: 1s, image: {size: [9, 9]}, plc_values: [{region: image, value: class_number}], `
+	whole      = head + classifier + `}`
+	inTool     = head + `regions: [{name: image, tool: t, box: [0, 0, 5, 5]}], tools: {t: {` + classifier + `}}}`
 )
 
 func TestOnlyAClearAnswerForAnAllowedClassPasses(t *testing.T) {

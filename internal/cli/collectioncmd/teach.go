@@ -201,10 +201,8 @@ func parseReviewShare(text string) (float64, error) {
 	return percent / 100, nil
 }
 
-func (t *teaching) run(ctx context.Context, paths []string) error {
-	if err := t.findRecipe(ctx); err != nil {
-		return err
-	}
+// checkProduct marks the request as one for a new product if it is, and refuses the flags that do not suit the product.
+func (t *teaching) checkProduct(paths []string) error {
 	choosesArea := t.newProduct.GetAlign() != "" || t.newProduct.GetAnyAngle() || t.box != ""
 	switch {
 	case t.recipe == nil && len(paths) == 0:
@@ -218,6 +216,16 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 	case choosesArea:
 		return fmt.Errorf("%w: --align, --any-angle and --box apply only to a new product without --recipe and "+
 			"--classes: change the recipe instead", usage.Err)
+	}
+	return nil
+}
+
+func (t *teaching) run(ctx context.Context, paths []string) error {
+	if err := t.findRecipe(ctx); err != nil {
+		return err
+	}
+	if err := t.checkProduct(paths); err != nil {
+		return err
 	}
 	if len(paths) > 0 {
 		uploaded, err := t.addImages(ctx, paths)

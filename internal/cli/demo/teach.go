@@ -111,7 +111,7 @@ func StartEmptyNode(ctx context.Context, a *cli.App, dir string) (*childnode.Nod
 // Teach shows and runs the command "assay teach".
 func Teach(ctx context.Context, a *cli.App, args ...string) error {
 	fmt.Fprintf(a.Out, "\n$ assay teach %s\n", strings.Join(args, " "))
-	cmd := collectioncmd.TeachCommand(a)
+	cmd := collectioncmd.TeachCommand(a) //nolint:contextcheck // ExecuteContext gives the command its context.
 	cmd.SilenceErrors = true
 	cmd.SilenceUsage = true
 	cmd.SetArgs(args)

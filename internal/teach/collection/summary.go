@@ -64,20 +64,29 @@ func (r result) summary() *assayv1.CollectionSummary {
 	s.GoodTeachingParts = proto.FromInt(len(good))
 	s.IndependentBadParts = proto.FromInt(len(bad))
 	mistakes := outcomes[assayv1.TestOutcome_TEST_OUTCOME_MISSED] + outcomes[assayv1.TestOutcome_TEST_OUTCOME_FLAGGED]
-	isSurface := func(m *models.Model) bool { return !m.Manifest.Sorts() }
-	if mistakes == 0 || s.Pending > 0 || !slices.ContainsFunc(slices.Collect(maps.Values(r.taught)), isSurface) {
-		return s
-	}
-	if len(good) < teach.ManyTaughtParts {
-		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_MORE_GOOD_PARTS)
-	}
-	if len(bad) < teach.MinIndependentDefects {
-		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_MORE_BAD_PARTS)
-	}
-	if slices.ContainsFunc(r.images, r.hasSmallDefect) {
-		s.Advice = append(s.Advice, assayv1.Advice_ADVICE_SMALLER_REGION)
+	if mistakes > 0 && s.Pending == 0 {
+		s.Advice = r.advice(len(good), len(bad))
 	}
 	return s
+}
+
+// advice says what would help a surface model that makes mistakes, given its good parts for teaching and its
+// independent bad parts.
+func (r result) advice(goodParts, badParts int) (all []assayv1.Advice) {
+	isSurface := func(m *models.Model) bool { return !m.Manifest.Sorts() }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(r.taught)), isSurface) {
+		return nil
+	}
+	if goodParts < teach.ManyTaughtParts {
+		all = append(all, assayv1.Advice_ADVICE_MORE_GOOD_PARTS)
+	}
+	if badParts < teach.MinIndependentDefects {
+		all = append(all, assayv1.Advice_ADVICE_MORE_BAD_PARTS)
+	}
+	if slices.ContainsFunc(r.images, r.hasSmallDefect) {
+		all = append(all, assayv1.Advice_ADVICE_SMALLER_REGION)
+	}
+	return all
 }
 
 func countBySource(all []thresholds.Part) (counts []*assayv1.SourceCounts) {
