@@ -135,7 +135,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     // The stamp is new to the model, so a person must look at these covers before there is a draft.
     const outliers = page.getByRole('list', { name: 'Unusual images that were judged good' })
     await expect(outliers.getByRole('listitem')).not.toHaveCount(0)
-    expect(await node.cli(['recipes', 'drafts'])).not.toContain('pump-cover@2')
+    expect(await node.cli(['drafts'])).not.toContain('pump-cover@2')
     await auditConsole(review, 'decisions', { findFaults: axeViolations })
     await submit(review, 'These parts are good')
     await expect(page.getByText('Active version → draft')).toBeVisible()

@@ -200,6 +200,13 @@ func (e *engineer) release() string {
 		e.teachAgain()
 	}
 	defer func() { e.draft = "" }()
+	out, errs, status := e.Assay("recipes", "release", e.draft, "--reason", "better", "--override")
+	if status == 0 {
+		return out
+	}
+	// If an image was relabelled after the draft had learned it, the gate rightly demands a new model.
+	testutil.WantText(e.t, errs, "labels were withdrawn or contradicted")
+	e.teachAgain()
 	return e.MustAssay("recipes", "release", e.draft, "--reason", "better", "--override")
 }
 
