@@ -89,8 +89,7 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	l.WaitReady()
 
 	// Version 2 learned that stamped covers are good. Now an operator judges one bad. Version 2 would pass that
-	// confirmed defect, so releasing it must fail. The covers 7 and 5 were taught without a stamp, so nothing else can
-	// flag them.
+	// confirmed defect, so releasing it must fail. Cover 7 was taught without a stamp, so nothing else can flag it.
 	contrary := l.decide(7, parts.Stamped, "judged_bad")
 	wantError(t, l.releaseDraft(second.GetDraft()), "would pass 1 confirmed defect (cover-007)")
 	l.withdraw(contrary, "first")
@@ -107,8 +106,9 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
 		t.Errorf("got %v, want the threshold that is built into version 2", rule)
 	}
-	if a := l.inspect(5, parts.Stamped); a.Verdict != inspection.Pass {
-		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
+	// The gate has shown that a new stamped cover passes. A learned false call now passes on the line too.
+	if a := l.send(parts.Serial(5), must(parts.JPEG(110, parts.Stamped))); a.Verdict != inspection.Pass {
+		t.Fatalf("a stamped cover: got %+v, want PASS", a.Judgement)
 	}
 
 	// Teaching again keeps the learned decisions without being asked, and names the one that was withdrawn.

@@ -77,8 +77,9 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
       const seen = options.acceptOutliers ? outliers : []
       setTaught(response)
       setAccepted(seen)
-      if (response.draft && response.outliers.every((it) => seen.includes(it)))
+      if (response.draft && response.outliers.every((it) => seen.includes(it))) {
         onTaught(response.draft)
+      }
     })
   const acceptOutliers = () => {
     if (!taught?.draft) return void teach(job.tool, { ...job.options, acceptOutliers: true })
