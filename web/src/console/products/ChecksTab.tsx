@@ -1,4 +1,4 @@
-import { useEffect, useMemo, type ReactNode } from 'react'
+import { useEffect, useMemo, useState, type ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { withoutKeys } from '../../problems/pageWords.ts'
@@ -64,11 +64,16 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   const stored = useMemo(() => loaded, [content])
   const saved = stored ?? beginning?.blank ?? (isEdited ? nothing : undefined)
 
+  // A release first saves a draft. That draft waits for nobody, so the note on waiting drafts skips it.
+  const [isReleasing, setReleasing] = useState(false)
+  useEffect(() => setReleasing(false), [recipe.active?.ref.revision])
+
   const saving: Saving = {
     isNew: !recipe.active,
     active,
     activeModels: modelLabels(recipe.active?.model),
     reason: draft && withoutKeys(draft.reason),
+    setReleasing,
     onKept(id, refused) {
       props.onSaved()
       go(linkTo(name, 'revisions', { draft: id, refused: refused ? '1' : '' }))
@@ -83,7 +88,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   const waiting = recipe.drafts.find(
     (it) => isOpen(it) && it.recipes.some((r) => r.name === name && !r.stale),
   )
-  const named = draft ?? waiting
+  const named = draft ?? (isReleasing ? undefined : waiting)
   const notes = (
     <>
       {props.notes}

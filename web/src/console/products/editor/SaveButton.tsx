@@ -24,6 +24,8 @@ export interface Saving {
   activeModels: string[]
   /** The reason of the draft that is being edited. */
   reason?: string
+  /** Called with true when a release begins, and with false if it fails. */
+  setReleasing(isReleasing: boolean): void
   /** The change stays a draft, because the engineer chose that or because the gate refused it. */
   onKept(draft: string, refused: boolean): void
   onReleased(released: Changed): void
@@ -75,7 +77,11 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
     forget(editKey)
   }
   const release = async (reason: string, work: Work) => {
-    const id = await save(reason, work)
+    saving.setReleasing(true)
+    const id = await save(reason, work).catch((error) => {
+      saving.setReleasing(false)
+      throw error
+    })
     setWaiting(true)
     try {
       const released = await longCall('POST /v1/drafts/{id}/release', {
@@ -85,6 +91,7 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
       })
       saving.onReleased(released)
     } catch (error) {
+      saving.setReleasing(false)
       if (!gateErrorOf(error)) throw error
       saving.onKept(id, true)
     } finally {
