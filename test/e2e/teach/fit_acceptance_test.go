@@ -157,7 +157,7 @@ func TestEverydayTimeOfSetLimits(t *testing.T) {
 		card("angle", "gauge", edge+`"edge_angle"`, [4]int{135, 160, 220, 200}),
 	}
 	casting := []editedCheck{card("rim", "gauge", circle, [4]int{0, 0, 300, 300})}
-	l := line{testutil.NewEmptyChildNode(t).Start().WaitReady(), t}
+	l := line{testutil.NewEmptyChildNode(t).Start(), t}
 	for _, job := range []struct {
 		name, good, bad string
 		size            [2]int

@@ -87,6 +87,7 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	}
 	l.Restart()
 	l.WaitReady()
+	client = assayv1.NewCollectionServiceClient(l.Conn()) // The restart has closed the connection.
 
 	// Version 2 learned that stamped covers are good. Now an operator judges one bad. Version 2 would pass that
 	// confirmed defect, so releasing it must fail. Cover 7 was taught without a stamp, so nothing else can flag it.
