@@ -10955,6 +10955,10 @@ components:
         answer:
           type: string
           description: The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
+        object:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: If the example is one object of its image, the object's box in px of the image.
       description: One region of an image from which a classifier was taught.
       required:
         - item
@@ -10966,6 +10970,7 @@ components:
       properties:
         region:
           type: string
+          description: The recipe's region. A region that stands for each object has one label for each labelled object.
         crop:
           allOf:
             - $ref: '#/components/schemas/Box'
@@ -10981,13 +10986,17 @@ components:
         fails:
           type: boolean
           description: True if the class could not pass in this region when it was labelled. The image is then bad.
-      description: The class that an engineer has given to one region of an image.
+        object:
+          type: boolean
+          description: True if the label belongs to an object. `crop` is then the object's box in pixels of the image, and the label applies to the found object that overlaps this box most, if their intersection over union exceeds 0.5.
+      description: The class that an engineer has given to one region of an image, or to one object.
       required:
         - region
         - crop
         - number
         - name
         - fails
+        - object
     ClassPair:
       type: object
       properties:
@@ -15318,6 +15327,21 @@ components:
         - member
         - status
         - error
+    ObjectClass:
+      type: object
+      properties:
+        region:
+          type: string
+          description: The recipe's region that stands for each object.
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The object's box, in pixels of the image. The class replaces an earlier label in the same place.
+        number:
+          type: integer
+          description: The number of the class. The number 0 removes the object's label.
+          format: int32
+      description: Gives a class to one object of an image.
     Objection:
       type: object
       properties:
@@ -18193,7 +18217,11 @@ components:
           description: True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is resized for the model.
         guard:
           type: string
-          description: The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text.
+          description: The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text. For an object that was left out, it is TEACH_OBJECT_AT_BORDER, TEACH_OBJECT_TOUCHES or TEACH_OBJECT_UNMARKED.
+        object:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: If the entry is one object of its image, the object's box in px of the image.
       description: A training image, compared with the others.
       required:
         - name
@@ -20497,6 +20525,11 @@ components:
         yaml:
           type: string
           description: The text of an edited recipe that defines those regions and classes. By default, the active revision defines them.
+        objectClasses:
+          type: array
+          items:
+            $ref: '#/components/schemas/ObjectClass'
+          description: The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass. It never becomes good by itself, because it may show further objects. Do not combine this with `truth`.
     UpdateTestItemsResponse:
       type: object
       properties:

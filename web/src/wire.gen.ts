@@ -4573,9 +4573,12 @@ export interface components {
             label: string;
             /** @description The name of the class that a model gave without having learned this part. It is empty if that model was unsure. */
             answer: string;
+            /** @description If the example is one object of its image, the object's box in px of the image. */
+            object?: components["schemas"]["Box"];
         };
-        /** @description The class that an engineer has given to one region of an image. */
+        /** @description The class that an engineer has given to one region of an image, or to one object. */
         ClassLabel: {
+            /** @description The recipe's region. A region that stands for each object has one label for each labelled object. */
             region: string;
             /** @description Where the region lay, as in RegionResult. If the region is renamed, the label applies to the region in its place. */
             crop: components["schemas"]["Box"] | null;
@@ -4588,6 +4591,8 @@ export interface components {
             name: string;
             /** @description True if the class could not pass in this region when it was labelled. The image is then bad. */
             fails: boolean;
+            /** @description True if the label belongs to an object. `crop` is then the object's box in pixels of the image, and the label applies to the found object that overlaps this box most, if their intersection over union exceeds 0.5. */
+            object: boolean;
         };
         /** @description The names of two classes. */
         ClassPair: {
@@ -6864,6 +6869,18 @@ export interface components {
             /** @description Why a member has not answered. */
             error: string;
         };
+        /** @description Gives a class to one object of an image. */
+        ObjectClass: {
+            /** @description The recipe's region that stands for each object. */
+            region?: string;
+            /** @description The object's box, in pixels of the image. The class replaces an earlier label in the same place. */
+            box?: components["schemas"]["Box"];
+            /**
+             * Format: int32
+             * @description The number of the class. The number 0 removes the object's label.
+             */
+            number?: number;
+        };
         /** @description One reason why a proposed change may not go into production. */
         Objection: {
             recipe: string;
@@ -8466,8 +8483,10 @@ export interface components {
             doubtful: boolean;
             /** @description True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is resized for the model. */
             smallDefect: boolean;
-            /** @description The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text. */
+            /** @description The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text. For an object that was left out, it is TEACH_OBJECT_AT_BORDER, TEACH_OBJECT_TOUCHES or TEACH_OBJECT_UNMARKED. */
             guard: string;
+            /** @description If the entry is one object of its image, the object's box in px of the image. */
+            object?: components["schemas"]["Box"];
         };
         SelectProductRequest: {
             /** @description Both are required. */
@@ -9800,6 +9819,8 @@ export interface components {
             };
             /** @description The text of an edited recipe that defines those regions and classes. By default, the active revision defines them. */
             yaml?: string;
+            /** @description The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass. It never becomes good by itself, because it may show further objects. Do not combine this with `truth`. */
+            objectClasses?: components["schemas"]["ObjectClass"][];
         };
         UpdateTestItemsResponse: {
             /**
@@ -10339,6 +10360,7 @@ export type NewDisposition = components['schemas']['NewDisposition'];
 export type NewProduct = components['schemas']['NewProduct'];
 export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
+export type ObjectClass = components['schemas']['ObjectClass'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Optics = components['schemas']['Optics'];

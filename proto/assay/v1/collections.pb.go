@@ -1781,7 +1781,9 @@ type ClassExample struct {
 	// The name of the class that an engineer gave.
 	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
 	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
-	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	Answer string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	// If the example is one object of its image, the object's box in px of the image.
+	Object        *Box `protobuf:"bytes,23,opt,name=object,proto3,oneof" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1842,6 +1844,13 @@ func (x *ClassExample) GetAnswer() string {
 		return x.Answer
 	}
 	return ""
+}
+
+func (x *ClassExample) GetObject() *Box {
+	if x != nil {
+		return x.Object
+	}
+	return nil
 }
 
 // The names of two classes.
@@ -2421,12 +2430,14 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\vClassReport\x12\x18\n" +
 	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
 	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
-	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"h\n" +
+	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"\x9f\x01\n" +
 	"\fClassExample\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
 	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
-	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
+	"\x06answer\x18\x05 \x01(\tR\x06answer\x12*\n" +
+	"\x06object\x18\x17 \x01(\v2\r.assay.v1.BoxH\x00R\x06object\x88\x01\x01B\t\n" +
+	"\a_object\"9\n" +
 	"\tClassPair\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"~\n" +
@@ -2571,26 +2582,27 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	16, // 31: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
 	18, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
 	19, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	22, // 34: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 35: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 36: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 37: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 38: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 39: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	20, // 40: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	23, // 41: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 42: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 43: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	39, // 44: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	40, // 45: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 46: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	21, // 47: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	24, // 48: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	42, // [42:49] is the sub-list for method output_type
-	35, // [35:42] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	32, // 34: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	22, // 35: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 36: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 37: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 38: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 39: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 40: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	20, // 41: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	23, // 42: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 43: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 44: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	39, // 45: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	40, // 46: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 47: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	21, // 48: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	24, // 49: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	43, // [43:50] is the sub-list for method output_type
+	36, // [36:43] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2608,6 +2620,7 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

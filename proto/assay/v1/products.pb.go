@@ -1381,8 +1381,11 @@ type ScreenedImage struct {
 	// True if a marked defect may be too small to detect. Its box is less than three pixels wide after the image is
 	// resized for the model.
 	SmallDefect bool `protobuf:"varint,14,opt,name=small_defect,json=smallDefect,proto3" json:"small_defect,omitempty"`
-	// The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text.
-	Guard         string `protobuf:"bytes,22,opt,name=guard,proto3" json:"guard,omitempty"`
+	// The code of the locator's check that refused the image, such as LOCATE_FLIPPED. `detail` contains the text. For an
+	// object that was left out, it is TEACH_OBJECT_AT_BORDER, TEACH_OBJECT_TOUCHES or TEACH_OBJECT_UNMARKED.
+	Guard string `protobuf:"bytes,22,opt,name=guard,proto3" json:"guard,omitempty"`
+	// If the entry is one object of its image, the object's box in px of the image.
+	Object        *Box `protobuf:"bytes,23,opt,name=object,proto3,oneof" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1520,6 +1523,13 @@ func (x *ScreenedImage) GetGuard() string {
 		return x.Guard
 	}
 	return ""
+}
+
+func (x *ScreenedImage) GetObject() *Box {
+	if x != nil {
+		return x.Object
+	}
+	return nil
 }
 
 type FindTaughtImageRequest struct {
@@ -1817,7 +1827,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x15CancelTeachingRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\"\x18\n" +
-	"\x16CancelTeachingResponse\"\xda\x03\n" +
+	"\x16CancelTeachingResponse\"\x91\x04\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +
@@ -1834,7 +1844,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x13guess_on_background\x18\f \x01(\bR\x11guessOnBackground\x12\x1a\n" +
 	"\bdoubtful\x18\r \x01(\bR\bdoubtful\x12!\n" +
 	"\fsmall_defect\x18\x0e \x01(\bR\vsmallDefect\x12\x14\n" +
-	"\x05guard\x18\x16 \x01(\tR\x05guard\"(\n" +
+	"\x05guard\x18\x16 \x01(\tR\x05guard\x12*\n" +
+	"\x06object\x18\x17 \x01(\v2\r.assay.v1.BoxH\x00R\x06object\x88\x01\x01B\t\n" +
+	"\a_object\"(\n" +
 	"\x16FindTaughtImageRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
 	"\x13TaughtImageResponse\x12\x10\n" +
@@ -1928,20 +1940,21 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	12, // 19: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
 	0,  // 20: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
 	24, // 21: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	28, // 22: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	1,  // 23: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	13, // 24: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	15, // 25: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	18, // 26: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	2,  // 27: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	14, // 28: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	16, // 29: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	19, // 30: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	27, // [27:31] is the sub-list for method output_type
-	23, // [23:27] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	24, // 22: assay.v1.ScreenedImage.object:type_name -> assay.v1.Box
+	28, // 23: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	1,  // 24: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	13, // 25: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	15, // 26: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	18, // 27: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	2,  // 28: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	14, // 29: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	16, // 30: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	19, // 31: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	28, // [28:32] is the sub-list for method output_type
+	24, // [24:28] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -1953,6 +1966,7 @@ func file_assay_v1_products_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_products_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

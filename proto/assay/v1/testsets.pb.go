@@ -527,10 +527,11 @@ func (x *TestItem) GetClasses() []*ClassLabel {
 	return nil
 }
 
-// The class that an engineer has given to one region of an image.
+// The class that an engineer has given to one region of an image, or to one object.
 type ClassLabel struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Region string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe's region. A region that stands for each object has one label for each labelled object.
+	Region string `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
 	// Where the region lay, as in RegionResult. If the region is renamed, the label applies to the region in its place.
 	Crop *Box `protobuf:"bytes,2,opt,name=crop,proto3" json:"crop,omitempty"`
 	// The number that identifies the class.
@@ -538,7 +539,10 @@ type ClassLabel struct {
 	// The name that the class had when the region was labelled.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// True if the class could not pass in this region when it was labelled. The image is then bad.
-	Fails         bool `protobuf:"varint,5,opt,name=fails,proto3" json:"fails,omitempty"`
+	Fails bool `protobuf:"varint,5,opt,name=fails,proto3" json:"fails,omitempty"`
+	// True if the label belongs to an object. `crop` is then the object's box in pixels of the image, and the label
+	// applies to the found object that overlaps this box most, if their intersection over union exceeds 0.5.
+	Object        bool `protobuf:"varint,6,opt,name=object,proto3" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -608,6 +612,77 @@ func (x *ClassLabel) GetFails() bool {
 	return false
 }
 
+func (x *ClassLabel) GetObject() bool {
+	if x != nil {
+		return x.Object
+	}
+	return false
+}
+
+// Gives a class to one object of an image.
+type ObjectClass struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The recipe's region that stands for each object.
+	Region string `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	// The object's box, in pixels of the image. The class replaces an earlier label in the same place.
+	Box *Box `protobuf:"bytes,2,opt,name=box,proto3" json:"box,omitempty"`
+	// The number of the class. The number 0 removes the object's label.
+	Number        int32 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectClass) Reset() {
+	*x = ObjectClass{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectClass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectClass) ProtoMessage() {}
+
+func (x *ObjectClass) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectClass.ProtoReflect.Descriptor instead.
+func (*ObjectClass) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ObjectClass) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *ObjectClass) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *ObjectClass) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
 type ListTestSetsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty: all recipes.
@@ -618,7 +693,7 @@ type ListTestSetsRequest struct {
 
 func (x *ListTestSetsRequest) Reset() {
 	*x = ListTestSetsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +705,7 @@ func (x *ListTestSetsRequest) String() string {
 func (*ListTestSetsRequest) ProtoMessage() {}
 
 func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +718,7 @@ func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsRequest.ProtoReflect.Descriptor instead.
 func (*ListTestSetsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListTestSetsRequest) GetRecipe() string {
@@ -662,7 +737,7 @@ type ListTestSetsResponse struct {
 
 func (x *ListTestSetsResponse) Reset() {
 	*x = ListTestSetsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +749,7 @@ func (x *ListTestSetsResponse) String() string {
 func (*ListTestSetsResponse) ProtoMessage() {}
 
 func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +762,7 @@ func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsResponse.ProtoReflect.Descriptor instead.
 func (*ListTestSetsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListTestSetsResponse) GetSets() []*TestSet {
@@ -713,7 +788,7 @@ type GetTestSetRequest struct {
 
 func (x *GetTestSetRequest) Reset() {
 	*x = GetTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +800,7 @@ func (x *GetTestSetRequest) String() string {
 func (*GetTestSetRequest) ProtoMessage() {}
 
 func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +813,7 @@ func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetRequest.ProtoReflect.Descriptor instead.
 func (*GetTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetTestSetRequest) GetName() string {
@@ -788,7 +863,7 @@ type GetTestSetResponse struct {
 
 func (x *GetTestSetResponse) Reset() {
 	*x = GetTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +875,7 @@ func (x *GetTestSetResponse) String() string {
 func (*GetTestSetResponse) ProtoMessage() {}
 
 func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +888,7 @@ func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetResponse.ProtoReflect.Descriptor instead.
 func (*GetTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetTestSetResponse) GetSet() *TestSet {
@@ -861,7 +936,7 @@ type TestSetAddition struct {
 
 func (x *TestSetAddition) Reset() {
 	*x = TestSetAddition{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -873,7 +948,7 @@ func (x *TestSetAddition) String() string {
 func (*TestSetAddition) ProtoMessage() {}
 
 func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -886,7 +961,7 @@ func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestSetAddition.ProtoReflect.Descriptor instead.
 func (*TestSetAddition) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TestSetAddition) GetAdded() int32 {
@@ -963,7 +1038,7 @@ type AddTestResultsRequest struct {
 
 func (x *AddTestResultsRequest) Reset() {
 	*x = AddTestResultsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -975,7 +1050,7 @@ func (x *AddTestResultsRequest) String() string {
 func (*AddTestResultsRequest) ProtoMessage() {}
 
 func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -988,7 +1063,7 @@ func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsRequest.ProtoReflect.Descriptor instead.
 func (*AddTestResultsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AddTestResultsRequest) GetName() string {
@@ -1035,7 +1110,7 @@ type AddTestResultsResponse struct {
 
 func (x *AddTestResultsResponse) Reset() {
 	*x = AddTestResultsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1047,7 +1122,7 @@ func (x *AddTestResultsResponse) String() string {
 func (*AddTestResultsResponse) ProtoMessage() {}
 
 func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1060,7 +1135,7 @@ func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsResponse.ProtoReflect.Descriptor instead.
 func (*AddTestResultsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AddTestResultsResponse) GetAddition() *TestSetAddition {
@@ -1085,7 +1160,7 @@ type AddTestFilesRequest struct {
 
 func (x *AddTestFilesRequest) Reset() {
 	*x = AddTestFilesRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1172,7 @@ func (x *AddTestFilesRequest) String() string {
 func (*AddTestFilesRequest) ProtoMessage() {}
 
 func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1185,7 @@ func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesRequest.ProtoReflect.Descriptor instead.
 func (*AddTestFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AddTestFilesRequest) GetMessage() isAddTestFilesRequest_Message {
@@ -1188,7 +1263,7 @@ type TestFilesHeader struct {
 
 func (x *TestFilesHeader) Reset() {
 	*x = TestFilesHeader{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1200,7 +1275,7 @@ func (x *TestFilesHeader) String() string {
 func (*TestFilesHeader) ProtoMessage() {}
 
 func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1213,7 +1288,7 @@ func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestFilesHeader.ProtoReflect.Descriptor instead.
 func (*TestFilesHeader) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TestFilesHeader) GetName() string {
@@ -1274,7 +1349,7 @@ type AddTestFilesResponse struct {
 
 func (x *AddTestFilesResponse) Reset() {
 	*x = AddTestFilesResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1361,7 @@ func (x *AddTestFilesResponse) String() string {
 func (*AddTestFilesResponse) ProtoMessage() {}
 
 func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1374,7 @@ func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesResponse.ProtoReflect.Descriptor instead.
 func (*AddTestFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AddTestFilesResponse) GetAddition() *TestSetAddition {
@@ -1323,7 +1398,7 @@ type RemoveTestItemsRequest struct {
 
 func (x *RemoveTestItemsRequest) Reset() {
 	*x = RemoveTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1410,7 @@ func (x *RemoveTestItemsRequest) String() string {
 func (*RemoveTestItemsRequest) ProtoMessage() {}
 
 func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1423,7 @@ func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveTestItemsRequest) GetName() string {
@@ -1388,7 +1463,7 @@ type RemoveTestItemsResponse struct {
 
 func (x *RemoveTestItemsResponse) Reset() {
 	*x = RemoveTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1475,7 @@ func (x *RemoveTestItemsResponse) String() string {
 func (*RemoveTestItemsResponse) ProtoMessage() {}
 
 func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1488,7 @@ func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveTestItemsResponse) GetRemoved() int32 {
@@ -1435,7 +1510,7 @@ type RemoveTestSetRequest struct {
 
 func (x *RemoveTestSetRequest) Reset() {
 	*x = RemoveTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1522,7 @@ func (x *RemoveTestSetRequest) String() string {
 func (*RemoveTestSetRequest) ProtoMessage() {}
 
 func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1535,7 @@ func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveTestSetRequest) GetName() string {
@@ -1493,7 +1568,7 @@ type RemoveTestSetResponse struct {
 
 func (x *RemoveTestSetResponse) Reset() {
 	*x = RemoveTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1580,7 @@ func (x *RemoveTestSetResponse) String() string {
 func (*RemoveTestSetResponse) ProtoMessage() {}
 
 func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1593,7 @@ func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RemoveTestSetResponse) GetRemoved() int32 {
@@ -1549,14 +1624,17 @@ type UpdateTestItemsRequest struct {
 	// pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`.
 	Classes map[string]int32 `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The text of an edited recipe that defines those regions and classes. By default, the active revision defines them.
-	Yaml          string `protobuf:"bytes,41,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	Yaml string `protobuf:"bytes,41,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	// The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass.
+	// It never becomes good by itself, because it may show further objects. Do not combine this with `truth`.
+	ObjectClasses []*ObjectClass `protobuf:"bytes,42,rep,name=object_classes,json=objectClasses,proto3" json:"object_classes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateTestItemsRequest) Reset() {
 	*x = UpdateTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1646,7 @@ func (x *UpdateTestItemsRequest) String() string {
 func (*UpdateTestItemsRequest) ProtoMessage() {}
 
 func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1659,7 @@ func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateTestItemsRequest) GetName() string {
@@ -1654,6 +1732,13 @@ func (x *UpdateTestItemsRequest) GetYaml() string {
 	return ""
 }
 
+func (x *UpdateTestItemsRequest) GetObjectClasses() []*ObjectClass {
+	if x != nil {
+		return x.ObjectClasses
+	}
+	return nil
+}
+
 type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
@@ -1666,7 +1751,7 @@ type UpdateTestItemsResponse struct {
 
 func (x *UpdateTestItemsResponse) Reset() {
 	*x = UpdateTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[19]
+	mi := &file_assay_v1_testsets_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1763,7 @@ func (x *UpdateTestItemsResponse) String() string {
 func (*UpdateTestItemsResponse) ProtoMessage() {}
 
 func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[19]
+	mi := &file_assay_v1_testsets_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1776,7 @@ func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UpdateTestItemsResponse) GetUpdated() int32 {
@@ -1750,14 +1835,19 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x0f \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12.\n" +
-	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\"\x89\x01\n" +
+	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\"\xa1\x01\n" +
 	"\n" +
 	"ClassLabel\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12!\n" +
 	"\x04crop\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04crop\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n" +
-	"\x05fails\x18\x05 \x01(\bR\x05fails\"-\n" +
+	"\x05fails\x18\x05 \x01(\bR\x05fails\x12\x16\n" +
+	"\x06object\x18\x06 \x01(\bR\x06object\"^\n" +
+	"\vObjectClass\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1f\n" +
+	"\x03box\x18\x02 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\x05R\x06number\"-\n" +
 	"\x13ListTestSetsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\"=\n" +
 	"\x14ListTestSetsResponse\x12%\n" +
@@ -1819,7 +1909,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\x92\x03\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xd0\x03\n" +
 	"\x16UpdateTestItemsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
@@ -1830,7 +1920,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\a \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12G\n" +
 	"\aclasses\x18( \x03(\v2-.assay.v1.UpdateTestItemsRequest.ClassesEntryR\aclasses\x12\x12\n" +
-	"\x04yaml\x18) \x01(\tR\x04yaml\x1a:\n" +
+	"\x04yaml\x18) \x01(\tR\x04yaml\x12<\n" +
+	"\x0eobject_classes\x18* \x03(\v2\x15.assay.v1.ObjectClassR\robjectClasses\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"N\n" +
@@ -1871,7 +1962,7 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
 	(ImageUse)(0),                   // 1: assay.v1.ImageUse
@@ -1879,75 +1970,78 @@ var file_assay_v1_testsets_proto_goTypes = []any{
 	(*TestSet)(nil),                 // 3: assay.v1.TestSet
 	(*TestItem)(nil),                // 4: assay.v1.TestItem
 	(*ClassLabel)(nil),              // 5: assay.v1.ClassLabel
-	(*ListTestSetsRequest)(nil),     // 6: assay.v1.ListTestSetsRequest
-	(*ListTestSetsResponse)(nil),    // 7: assay.v1.ListTestSetsResponse
-	(*GetTestSetRequest)(nil),       // 8: assay.v1.GetTestSetRequest
-	(*GetTestSetResponse)(nil),      // 9: assay.v1.GetTestSetResponse
-	(*TestSetAddition)(nil),         // 10: assay.v1.TestSetAddition
-	(*AddTestResultsRequest)(nil),   // 11: assay.v1.AddTestResultsRequest
-	(*AddTestResultsResponse)(nil),  // 12: assay.v1.AddTestResultsResponse
-	(*AddTestFilesRequest)(nil),     // 13: assay.v1.AddTestFilesRequest
-	(*TestFilesHeader)(nil),         // 14: assay.v1.TestFilesHeader
-	(*AddTestFilesResponse)(nil),    // 15: assay.v1.AddTestFilesResponse
-	(*RemoveTestItemsRequest)(nil),  // 16: assay.v1.RemoveTestItemsRequest
-	(*RemoveTestItemsResponse)(nil), // 17: assay.v1.RemoveTestItemsResponse
-	(*RemoveTestSetRequest)(nil),    // 18: assay.v1.RemoveTestSetRequest
-	(*RemoveTestSetResponse)(nil),   // 19: assay.v1.RemoveTestSetResponse
-	(*UpdateTestItemsRequest)(nil),  // 20: assay.v1.UpdateTestItemsRequest
-	(*UpdateTestItemsResponse)(nil), // 21: assay.v1.UpdateTestItemsResponse
-	nil,                             // 22: assay.v1.UpdateTestItemsRequest.ClassesEntry
-	(*FrameKey)(nil),                // 23: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 24: assay.v1.ImageInfo
-	(*Box)(nil),                     // 25: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 26: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 27: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 28: assay.v1.LabelledFile
-	(Truth)(0),                      // 29: assay.v1.Truth
+	(*ObjectClass)(nil),             // 6: assay.v1.ObjectClass
+	(*ListTestSetsRequest)(nil),     // 7: assay.v1.ListTestSetsRequest
+	(*ListTestSetsResponse)(nil),    // 8: assay.v1.ListTestSetsResponse
+	(*GetTestSetRequest)(nil),       // 9: assay.v1.GetTestSetRequest
+	(*GetTestSetResponse)(nil),      // 10: assay.v1.GetTestSetResponse
+	(*TestSetAddition)(nil),         // 11: assay.v1.TestSetAddition
+	(*AddTestResultsRequest)(nil),   // 12: assay.v1.AddTestResultsRequest
+	(*AddTestResultsResponse)(nil),  // 13: assay.v1.AddTestResultsResponse
+	(*AddTestFilesRequest)(nil),     // 14: assay.v1.AddTestFilesRequest
+	(*TestFilesHeader)(nil),         // 15: assay.v1.TestFilesHeader
+	(*AddTestFilesResponse)(nil),    // 16: assay.v1.AddTestFilesResponse
+	(*RemoveTestItemsRequest)(nil),  // 17: assay.v1.RemoveTestItemsRequest
+	(*RemoveTestItemsResponse)(nil), // 18: assay.v1.RemoveTestItemsResponse
+	(*RemoveTestSetRequest)(nil),    // 19: assay.v1.RemoveTestSetRequest
+	(*RemoveTestSetResponse)(nil),   // 20: assay.v1.RemoveTestSetResponse
+	(*UpdateTestItemsRequest)(nil),  // 21: assay.v1.UpdateTestItemsRequest
+	(*UpdateTestItemsResponse)(nil), // 22: assay.v1.UpdateTestItemsResponse
+	nil,                             // 23: assay.v1.UpdateTestItemsRequest.ClassesEntry
+	(*FrameKey)(nil),                // 24: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 25: assay.v1.ImageInfo
+	(*Box)(nil),                     // 26: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 27: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 28: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 29: assay.v1.LabelledFile
+	(Truth)(0),                      // 30: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
 	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	23, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	24, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	25, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	26, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	24, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	25, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	26, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	27, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
 	5,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
-	25, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
-	3,  // 10: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
-	3,  // 11: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
-	4,  // 12: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
-	3,  // 13: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	27, // 14: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	10, // 15: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
-	14, // 16: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	28, // 17: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
-	1,  // 18: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
-	10, // 19: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	29, // 20: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
-	1,  // 21: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	25, // 22: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
-	22, // 23: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
-	6,  // 24: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	8,  // 25: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	11, // 26: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	13, // 27: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	16, // 28: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	18, // 29: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	20, // 30: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	7,  // 31: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	9,  // 32: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	12, // 33: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	15, // 34: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	17, // 35: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	19, // 36: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	21, // 37: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	31, // [31:38] is the sub-list for method output_type
-	24, // [24:31] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	26, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	26, // 10: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
+	3,  // 11: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
+	3,  // 12: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
+	4,  // 13: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
+	3,  // 14: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
+	28, // 15: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	11, // 16: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
+	15, // 17: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
+	29, // 18: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	1,  // 19: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
+	11, // 20: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
+	30, // 21: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	1,  // 22: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
+	26, // 23: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	23, // 24: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
+	6,  // 25: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
+	7,  // 26: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	9,  // 27: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	12, // 28: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	14, // 29: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	17, // 30: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	19, // 31: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	21, // 32: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	8,  // 33: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	10, // 34: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	13, // 35: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	16, // 36: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	18, // 37: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	20, // 38: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	22, // 39: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	33, // [33:40] is the sub-list for method output_type
+	26, // [26:33] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -1960,7 +2054,7 @@ func file_assay_v1_testsets_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_testsets_proto_msgTypes[11].OneofWrappers = []any{
+	file_assay_v1_testsets_proto_msgTypes[12].OneofWrappers = []any{
 		(*AddTestFilesRequest_Header)(nil),
 		(*AddTestFilesRequest_File)(nil),
 		(*AddTestFilesRequest_Chunk)(nil),
@@ -1971,7 +2065,7 @@ func file_assay_v1_testsets_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
