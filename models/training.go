@@ -48,6 +48,9 @@ type Training struct {
 	// The number of rotation angles at which each image of a good part is used for training. Values: 0 to 64. Default:
 	// no rotated copies.
 	Turns int `yaml:"turns,omitempty"`
+	// The input size with which a surface model was asked to be taught. Teaching again uses the same value. Values: px.
+	// Default: that of the grade, or the size of the largest region if that is smaller.
+	Side int `yaml:"side,omitempty"`
 	// Whether the graph compares colours. Teaching again gives the next version the same value.
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
@@ -60,6 +63,13 @@ type Training struct {
 	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
 	// The pairs of classes that a taught classifier could not tell apart in cross-validation.
 	Confused [][]string `yaml:"confused,omitempty,flow"`
+	// The good images that this version has learned although they are unlike the others, unless somebody accepted them
+	// when the version was taught. The gate objects to such a version. Values: ids of the collection's images.
+	Outliers []string `yaml:"outliers,omitempty,flow"`
+	// The bad images that the active version found and this version missed in cross-validation, unless somebody
+	// accepted that when the version was taught. The gate objects to such a version. Values: ids of the collection's
+	// images.
+	MissedHeldOut []string `yaml:"missed_held_out,omitempty,flow"`
 	// Written by Assay 0.4.0 and earlier, and now ignored.
 	BaseDigest string `yaml:"base_digest,omitempty"`
 	// Written by Assay 0.4.0 and earlier, and now ignored. Values: result ids.

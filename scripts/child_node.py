@@ -3,6 +3,7 @@
 import contextlib
 import ctypes
 import json
+import os
 import pathlib
 import random
 import re
@@ -80,6 +81,11 @@ class ChildNode:
                 self.grpc, self.http = bound["grpc"], bound["http"]
             return True
         return False
+
+    def cpu_seconds(self):
+        """Returns the CPU time that the node has used so far, including that of its child processes that have ended."""
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")  # utime, stime, cutime and cstime
 
     def check_log(self):
         """Raises RuntimeError if the node has logged a panic or a data race."""

@@ -25,7 +25,8 @@ def teach_files(programs, home, name, arguments, backbone_dir=None):
     """Runs `assay teach` with the arguments on an empty node, and returns its TeachCollectionResponse.
 
     programs is the folder with assayd and assay, and backbone_dir the folder with dinov2-small.onnx. The model becomes
-    the next version in home/models/NAME, and the recipe is written to home/recipes.
+    the next version in home/models/NAME, and the recipe is written to home/recipes. The added key "cpu_seconds" has
+    the CPU time that the node and its worker have used for the command, which includes the release.
     """
     data = teaching_data(home, name)
     shutil.rmtree(data, ignore_errors=True)
@@ -40,11 +41,13 @@ def teach_files(programs, home, name, arguments, backbone_dir=None):
             return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
         # The errors of the model are what is measured, so they must not keep it from being released.
+        before = node.cpu_seconds()
         printed = assay("teach", "--json", "--release", "--override", "--reason=evaluation", "--wait=10m", *arguments)
+        cpu_seconds = node.cpu_seconds() - before
         assay("products", "export", name, "--out", archive)
         assay("recipes", "export", name, "--dir", home / "recipes")
     unpack_model(archive, home / "models" / name)
-    return json.loads(printed.splitlines()[0])
+    return {**json.loads(printed.splitlines()[0]), "cpu_seconds": cpu_seconds}
 
 
 def unpack_model(archive, model_dir):

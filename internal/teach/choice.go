@@ -2,8 +2,6 @@ package teach
 
 import (
 	"cmp"
-	"context"
-	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -28,29 +26,18 @@ const (
 	TooSlow    Fallback = "too_slow"
 )
 
-// Candidate is a combination of model type (grade) and input size that training has considered.
-type Candidate struct {
-	Grade taught.Grade
-	Size  taught.Size
-	// PartTime is how long the model takes to inspect one whole part, on one core of this machine. It excludes decoding
-	// the images and locating the part. It is the time for all patches, so a model that selects patches is faster.
-	PartTime time.Duration
-	// TooSlow means that the candidate was not trained, because PartTime exceeds half of the time between parts.
-	TooSlow bool
-	// AUROC is the cross-validated area under the ROC curve, from 0 to 1. It is 0 if there were no bad parts to test.
-	AUROC  float64
-	Chosen bool
-}
-
 // Choice records which model type (grade) and input size training chose, and how fast the resulting model is.
 type Choice struct {
-	// Candidates lists the models that training considered, in the order in which they were tried.
-	Candidates []Candidate
+	Grade taught.Grade
+	Size  taught.Size
 	// Fallback says why training had to use grade "standard" instead of the more accurate grade "fine". It is empty if
 	// "fine" was available, or if the request determined the grade.
-	Fallback    Fallback
-	CycleTime   time.Duration
-	PartTime    time.Duration // PartTime is how long the chosen model takes per part, on one core.
+	Fallback Fallback
+	// FineCycleTime is the cycle time that grade "fine" would need. It is set only if Fallback is TooSlow.
+	FineCycleTime time.Duration
+	// PartTime is how long the model takes to inspect one whole part, on one core of this machine. It excludes decoding
+	// the images and locating the part. It is the time for all patches, so a model that selects patches is faster.
+	PartTime    time.Duration
 	Budget      time.Duration // the time budget to write into the recipe
 	ReviewShare float64       // ReviewShare is the requested fraction of good parts that may be sent to review.
 }
@@ -64,109 +51,52 @@ func (c Choice) PartsPerSecond() float64 {
 	return 1 / c.PartTime.Seconds()
 }
 
-// setting is a model type (grade) together with the side length of the model's input, in pixels.
-type setting struct {
-	grade taught.Grade
-	side  int
-}
-
-// settings returns the combinations of model type and input size to try, in order of preference.
-func (r Request) settings() (all []setting) {
-	add := func(grade taught.Grade, side int) {
-		if r.MaxSide > 0 && r.Side == 0 {
-			side = min(side, r.MaxSide)
-		}
-		if s := (setting{grade, side}); !slices.Contains(all, s) {
-			all = append(all, s)
-		}
-	}
-	if !r.chooses() {
-		grade := cmp.Or(r.Grade, taught.Standard)
-		add(grade, cmp.Or(r.Side, grade.DefaultSide()))
-		return all
-	}
-	if r.Backbone != nil {
-		for _, side := range taught.Fine.Sides() {
-			add(taught.Fine, side)
-		}
-	}
-	for _, side := range taught.Standard.Sides() {
-		add(taught.Standard, side)
-	}
-	return all
-}
-
 func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 }
 
-// search finds the best model type and input size for a request. Its steps are function fields, so that tests can fake
-// the timings.
-type search struct {
-	Request
-	// plan returns an untrained model with its input size set, and the expected run time per image.
-	plan  func(context.Context, setting) (*Model, time.Duration, error)
-	train func(context.Context, *Model) error
-}
+// planner returns an untrained model with the given grade and about the given input side in px, and the model's
+// expected run time per image. It is a function, so that tests can fake the timings.
+type planner func(grade taught.Grade, side int) (*Model, time.Duration, error)
 
-// run returns the most accurate candidate model that is fast enough, or the smallest "standard" model if none is.
-//
-// It prefers earlier candidates: a later one must improve the cross-validated AUROC by more than aurocNoise. If there
-// are too few bad parts to compare accuracy, only the first fast candidate is trained.
-func (s search) run(ctx context.Context) (best *Model, _ error) {
-	choice := Choice{CycleTime: cmp.Or(s.CycleTime, DefaultCycleTime), ReviewShare: s.ReviewShare}
-	tooSlow := map[taught.Grade]bool{}
-	chosen := 0
-	for _, next := range s.settings() {
-		if tooSlow[next.grade] || best != nil && !best.Validation.canBeBeaten() {
-			continue
-		}
-		m, runTime, err := s.plan(ctx, next)
-		if err != nil {
-			return nil, err
-		}
-		c := Candidate{Grade: m.Grade, Size: m.Size, PartTime: runTime * time.Duration(s.runs())}
-		isLastResort := best == nil && (next.grade == taught.Standard || !s.chooses())
-		tooSlow[next.grade] = 2*c.PartTime > choice.CycleTime
-		if c.TooSlow = tooSlow[next.grade] && !isLastResort; !c.TooSlow {
-			if err := s.train(ctx, m); err != nil {
-				return nil, err
-			}
-			if c.AUROC = m.Validation.AUROC; best == nil || c.AUROC > best.Validation.AUROC+aurocNoise {
-				best = m
-				chosen = len(choice.Candidates)
-			}
-		}
-		choice.Candidates = append(choice.Candidates, c)
-		if s.OnCandidate != nil {
-			s.OnCandidate(c)
-		}
+// choose returns the untrained model that the request gets, with its Choice (ADR 0095). Unless the request states a
+// grade or a size, that model has the grade "fine" if it needs at most half of the cycle time, and otherwise "standard".
+func (r Request) choose(plan planner) (*Model, error) {
+	c := Choice{Grade: cmp.Or(r.Grade, taught.Standard), ReviewShare: r.ReviewShare}
+	if r.chooses() && r.Backbone == nil {
+		c.Fallback = NoBackbone
+	} else if r.chooses() {
+		c.Grade = taught.Fine
 	}
-	best.Choice = s.conclude(choice, chosen)
-	return best, nil
+	m, runTime, err := plan(c.Grade, r.sideFor(c.Grade))
+	needed := 2 * runTime * time.Duration(r.runs())
+	if err == nil && r.chooses() && c.Grade == taught.Fine && needed > cmp.Or(r.CycleTime, DefaultCycleTime) {
+		c.Grade = taught.Standard
+		c.Fallback = TooSlow
+		c.FineCycleTime = needed
+		m, runTime, err = plan(c.Grade, r.sideFor(c.Grade))
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.Size = m.Size
+	m.Choice = r.timed(c, runTime)
+	return m, nil
 }
 
-func (v Validation) canBeBeaten() bool { return v.Labelled && v.AUROC+aurocNoise < 1 }
-
-// retimed returns c with another time per image for the chosen model, and with a budget that allows for that time. It
-// is for a model that got no int8 graph, because a node will then run the slower float graph.
-func (s search) retimed(c Choice, runTime time.Duration) Choice {
-	chosen := slices.IndexFunc(c.Candidates, func(c Candidate) bool { return c.Chosen })
-	c.Candidates[chosen].PartTime = runTime * time.Duration(s.runs())
-	return s.conclude(c, chosen)
+// sideFor returns the side of the input, in px, that the request gives a model of a grade.
+func (r Request) sideFor(grade taught.Grade) int {
+	if r.Side == 0 && r.MaxSide > 0 {
+		return min(grade.DefaultSide(), r.MaxSide)
+	}
+	return cmp.Or(r.Side, grade.DefaultSide())
 }
 
-func (s search) conclude(c Choice, chosen int) Choice {
+// timed returns c with the part time and the budget of a model that needs runTime for each image.
+func (r Request) timed(c Choice, runTime time.Duration) Choice {
 	const step = 100 * time.Millisecond
-	c.Candidates[chosen].Chosen = true
-	c.PartTime = c.Candidates[chosen].PartTime
-	c.Budget = cmp.Or(s.CycleTime, defaultBudget)
+	c.PartTime = runTime * time.Duration(r.runs())
+	c.Budget = cmp.Or(r.CycleTime, defaultBudget)
 	if 2*c.PartTime > c.Budget {
 		c.Budget = (2*c.PartTime + step - 1).Truncate(step)
-	}
-	switch {
-	case s.chooses() && s.Backbone == nil:
-		c.Fallback = NoBackbone
-	case c.Candidates[0].TooSlow:
-		c.Fallback = TooSlow
 	}
 	return c
 }

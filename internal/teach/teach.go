@@ -49,7 +49,7 @@ type GoodImage struct {
 // its old images together with the new ones.
 type Request struct {
 	// Grade selects the pretrained network to build on. If it is zero and Side is set, taught.Standard is used. If both
-	// are zero, Train chooses both.
+	// are zero, Train takes taught.Fine if that is fast enough.
 	Grade taught.Grade
 	// Backbone is the pretrained network that taught.Fine models need. Pass the result of FindBackbone, or the
 	// model.onnx of an existing taught.Fine model.
@@ -87,11 +87,7 @@ type Request struct {
 	// FloatOnly skips building the int8 graph, to save time.
 	FloatOnly bool
 	// Progress, if not nil, is called after each image's features have been extracted. The last call has done == total.
-	// If several candidate models are trained, the count restarts for each.
 	Progress func(done, total int)
-	// OnCandidate, if not nil, is called after each candidate model has been tried. The candidate's Chosen field is
-	// still false at that point.
-	OnCandidate func(Candidate)
 }
 
 // ColourUseFor returns Request.Colour for a state of the switch "Ignore colour".
@@ -168,8 +164,6 @@ type Model struct {
 	cells       models.Cells
 	float, int8 graphSource
 	turns       int
-	// addInt8 builds Int8Graph. The step is deferred because only the winning candidate needs it.
-	addInt8 func(context.Context) error
 
 	region string // region names the recipe's region if the model was taught with Alignment.Box.
 }
@@ -220,36 +214,33 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	defer func() { _ = rt.Close() }()
 	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
 	isTimed := req.chooses() || !req.FloatOnly
-	s := search{Request: req}
 	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
 		e := taught.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
 		e.Colour = m.Colour == models.ColourCompared
 		return runTime(ctx, rt, e, req.Turns)
 	}
-	s.plan = func(ctx context.Context, s setting) (*Model, time.Duration, error) {
-		m := &Model{Grade: s.grade, Colour: req.Colour, cells: req.Cells}
-		if err := m.chooseInput(ctx, req, s.side); err != nil || !isTimed || len(m.Frames) == 0 {
+	m, err := req.choose(func(grade taught.Grade, side int) (*Model, time.Duration, error) {
+		m := &Model{Grade: grade, Colour: req.Colour, cells: req.Cells}
+		if err := m.chooseInput(ctx, req, side); err != nil || !isTimed || len(m.Frames) == 0 {
 			return m, 0, err
 		}
 		took, err := timeOf(m, true)
 		return m, took, err
-	}
-	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, cfg.Cache, req, backbones[m.Grade]) }
-	m, err := s.run(ctx)
-	if err == nil && !req.FloatOnly {
-		err = m.addInt8(ctx)
-	}
+	})
 	if err != nil {
 		return nil, err
 	}
-	m.addInt8 = nil
+	if err := m.train(ctx, rt, cfg.Cache, req, backbones[m.Grade]); err != nil {
+		return nil, err
+	}
+	// Without an int8 graph, a node runs the slower float graph, so the budget must allow for that one.
 	if m.Int8Graph == nil && !req.FloatOnly && m.Choice.PartTime > 0 {
 		took, err := timeOf(m, false)
 		if err != nil {
 			return nil, err
 		}
-		m.Choice = s.retimed(m.Choice, took)
+		m.Choice = req.timed(m.Choice, took)
 	}
 	return m, nil
 }
@@ -294,15 +285,15 @@ func (m *Model) train(
 	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
 		return err
 	}
-	if err := m.fit(ctx, t); err != nil {
+	if err := m.fit(ctx, t, req.FloatOnly); err != nil {
 		return err
 	}
 	step()
 	return nil
 }
 
-// fit removes outliers, trains on the remaining images, and fills in m's ONNX graph, manifest and report.
-func (m *Model) fit(ctx context.Context, t *trainer) error {
+// fit removes outliers, trains on the remaining images, and fills in m's ONNX graphs, manifest and report.
+func (m *Model) fit(ctx context.Context, t *trainer, floatOnly bool) error {
 	excluded, outliers, err := t.screen(ctx)
 	if err != nil {
 		return err
@@ -363,9 +354,10 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	for _, b := range t.banks {
 		b.images = nil
 	}
-	m.addInt8 = func(ctx context.Context) error { return m.quantize(ctx, t, e, good) }
-	m.Graph, err = m.float.at(m.Threshold)
-	return err
+	if m.Graph, err = m.float.at(m.Threshold); err != nil || floatOnly {
+		return err
+	}
+	return m.quantize(ctx, t, e, good)
 }
 
 // Files returns the model's ONNX files and manifest, keyed by file name. Use Model.Version to get the training and

@@ -83,7 +83,7 @@ def teach(home, name, classes, grade, *flags):
             (folder / "frames.csv").write_text("file,serial\n" + "".join(rows))
         arguments = [f"--name={name}", f"--grade={grade}", *flags, temp]
         taught = teach_files(BIN, home, name, arguments, ROOT / "build/eval-taught")
-    [chosen] = (c for c in taught["report"]["candidates"] if c.get("chosen"))
+    chosen = taught["report"]
     if chosen["grade"] != grade:
         sys.exit(f"{name} did not get the grade {grade}: {taught['notes']}")
     # The model itself must refuse a foreign image, and a busy machine must not make a frame late.

@@ -37,7 +37,7 @@ from eval_products import (
 )
 from PIL import Image
 from scipy import ndimage
-from taught_node import ASSAYD, ROOT, node, teach
+from taught_node import ASSAYD, ROOT, grade_and_size, node, teach
 
 DEFECTS = 10
 GRADES = {"default": [], "standard": ["--grade=standard"], "fine": ["--grade=fine"]}
@@ -76,9 +76,10 @@ def first_version(args, home, grade, good, *flags, defects=None, boxes=None, ser
     return teach(home, good, flags, defects, boxes, serials, backbone_dir=args.out)
 
 
-def chosen(taught):
-    [candidate] = (c for c in taught["report"]["candidates"] if c.get("chosen"))
-    return "{grade}, {width} x {height}".format(**candidate)
+def described(home, taught):
+    """Returns the model's grade and size, and the CPU time of teaching, as figures."""
+    seconds = taught["cpu_seconds"]
+    return {"cpu_seconds": seconds, "note": f"{grade_and_size(home)}, taught in {seconds:.1f} CPU s"}
 
 
 def accuracy(args, home, name, grade, draw):
@@ -86,7 +87,7 @@ def accuracy(args, home, name, grade, draw):
     taught = first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
     with node(home) as client:
         is_int8 = "graph=int8 threads_per_frame" in (home / "node.log").read_text()
-        return {name: {**client.evaluate(good, bad), "note": chosen(taught), "int8": is_int8}}
+        return {name: {**client.evaluate(good, bad), **described(home, taught), "int8": is_int8}}
 
 
 def labelled_product(data, name):
@@ -123,7 +124,7 @@ def added(args, home, name, grade, draw):
     defects = {"defect": bad[:DEFECTS]} if name.endswith("bad") else None
     taught = first_version(args, home, grade, good[:GOOD], defects=defects, serials=tile_serials(args.data))
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": chosen(taught)}}
+        return {name: {**client.evaluate(*test), **described(home, taught)}}
 
 
 def mask_boxes(image):
@@ -133,14 +134,14 @@ def mask_boxes(image):
 
 
 def boxed(args, home, name, grade, draw):
-    """Tiles, 60 good and 30 bad. The grade "default" gets boxes and a cycle time of 5 s."""
+    """Tiles, 60 good and 30 bad. The grade "default" gets boxes. With a cycle time of 5 s, it is fine too."""
     good, bad, *test = split(args.data, "tiles", draw)
     labels = {"defects": {"defect": bad[:30]}, "serials": tile_serials(args.data)}
     if grade == "default":
         labels["boxes"] = [mask_boxes(p) for p in bad[:30]]
     taught = first_version(args, home, grade, good[:60], "--cycle-time=5s", **labels)
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": chosen(taught)}}
+        return {name: {**client.evaluate(*test), **described(home, taught)}}
 
 
 def labelled(args, home, name, grade, draw):
@@ -346,7 +347,7 @@ def check_bars(rows):
         ("line: escapes found, over random checks", gain, ">=", 1.7),
         ("10 bad parts added: rise of escapes, mean", np.mean(rises), "<=", 2),
         ("10 bad parts added: rise of escapes, worst", np.max(rises), "<=", 10),
-        ("tiles: AUROC gained by boxes and time", by_boxes, ">=", 4),
+        ("tiles: AUROC gained by boxes", by_boxes, ">=", 4),
         ("right labels: errors listed as doubtful, %", 100 * doubted, "<=", 33.34),
         ("wrong labels: listed, of 12", len(wrong) * mean(wrong, "standard", "found"), ">=", 7),
         ("all labels, standard: AUROC", mean(every, "standard"), ">=", 98),

@@ -84,6 +84,13 @@ def teach(home, good, flags, defects=None, boxes=None, serials=None, backbone_di
     return taught
 
 
+def grade_and_size(home):
+    """Describes the newest version. It reads the manifest, because that is the same in older builds (EVAL_BIN)."""
+    text = max(home.glob("models/part/*/model.yaml"), key=lambda file: int(file.parent.name)).read_text()
+    width, height = re.search(r"width: (\d+)\s+height: (\d+)", text).groups()
+    return f"{'fine' if 'grade fine' in text else 'standard'}, {width} x {height}"
+
+
 def use_only_graph(home, file):
     """Makes a file of the first version the only graph that a node can choose. Returns False if the file is missing.
 

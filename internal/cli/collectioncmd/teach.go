@@ -63,15 +63,13 @@ type teaching struct {
 	recipe     *inspection.Recipe
 	recipeText string
 	isActive   bool // isActive is true if the product has an active version.
-	// mayMissDefects is true if a new model misses, in cross-validation, a defect that the active model finds.
-	mayMissDefects bool
 
 	// These fields contain the flags that the request does not take as they are.
 	recipeFile, reviewShare, levels, box, reason string
 	tools, pass                                  []string
 	cycleTime, wait                              time.Duration
 	recursive, classes, release, override        bool
-	ignoreColour, wholeCrop, acceptEscapes       bool
+	ignoreColour, wholeCrop                      bool
 	newProduct                                   *assayv1.NewProduct
 }
 
@@ -121,8 +119,8 @@ func TeachCommand(a *cli.App) *cobra.Command {
 	f.BoolVar(&t.req.Decisions, "decisions", false, "also teach from the images that operators have decided")
 	f.BoolVar(&t.req.AcceptOutliers, "accept-outliers", false,
 		"with --decisions: save the draft even if images that are unlike the others were learned as good")
-	f.BoolVar(&t.acceptEscapes, "accept-escapes", false,
-		"with --release: release even if the model misses held-out defects that the active model finds")
+	f.BoolVar(&t.req.AcceptEscapes, "accept-escapes", false,
+		"let the gate pass the draft even if its model misses held-out defects that the active model finds")
 	f.BoolVar(&t.release, "release", false, "release the draft, if the gate allows it")
 	f.StringVar(&t.reason, "reason", "taught with assay teach", "why the change is made, for the audit log")
 	f.BoolVar(&t.override, "override", false, cli.OverrideHelp)
@@ -135,9 +133,11 @@ func TeachCommand(a *cli.App) *cobra.Command {
 // registerModelFlags adds the flags that determine what the model sees, and its grade, size and threshold.
 func (t *teaching) registerModelFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.req.Grade, "grade", "",
-		"standard, or fine, which is slower and misses fewer defects (default: as before, or else automatic)")
+		"standard, or fine, which is slower and misses fewer defects "+
+			"(default: as before, or else fine if it is fast enough and --size is absent)")
 	f.Int32Var(&t.req.Size, "size", 0,
-		"side of the model's input in px; larger is slower (default: as before, or else automatic)")
+		"side of the model's input in px; larger is slower "+
+			"(default: as before, or else 256 for fine and 384 for standard)")
 	f.DurationVar(&t.cycleTime, "cycle-time", 0,
 		"time from one part to the next, such as 1.5s; the model may use half of it (default: 1s)")
 	f.StringVar(&t.reviewShare, "review-share", "",
@@ -248,10 +248,6 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 		printDraft(t.remarks, draftID)
 		return nil
 	}
-	if t.mayMissDefects && !t.acceptEscapes {
-		return fmt.Errorf("draft %s is saved, but not released, because it may miss defects that the active model "+
-			"finds: weigh that against the gain, and run 'assay recipes release %[1]s --reason TEXT'", draftID)
-	}
 	return t.releaseDraft(ctx, draftID)
 }
 
@@ -339,7 +335,6 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 		if len(resp.GetOutliers()) > 0 && !t.req.GetAcceptOutliers() {
 			return "", errOutliers
 		}
-		t.mayMissDefects = t.mayMissDefects || len(resp.GetComparison().GetMissedHeldOut()) > 0
 		t.req.Draft = resp.GetDraft()
 		if t.req.GetNoDraft() {
 			t.req.Edited.Yaml = resp.GetYaml()
@@ -356,7 +351,7 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 	return resp.GetDraft(), nil
 }
 
-// teachWithProgress makes the call, and meanwhile shows the progress of each candidate model on a terminal.
+// teachWithProgress makes the call, and meanwhile shows its progress on a terminal.
 func (t *teaching) teachWithProgress(ctx context.Context) (*assayv1.TeachCollectionResponse, error) {
 	ask := &assayv1.GetTeachingProgressRequest{Name: t.req.GetRecipe()}
 	if t.recipe != nil && len(t.recipe.ModelTools()) > 0 {
@@ -373,9 +368,7 @@ func (t *teaching) teachWithProgress(ctx context.Context) (*assayv1.TeachCollect
 		for syncutil.Sleep(ctx, pollEvery) {
 			// An error only hides the progress. If the node has failed, TeachCollection says so.
 			if p, _ := assayv1.NewProductServiceClient(t.conn).GetTeachingProgress(ctx, ask); p.GetTotal() > 0 {
-				bar.Describe(
-					fmt.Sprintf("model %d: step %d of %d", len(p.GetCandidates())+1, p.GetDone(), p.GetTotal()),
-				)
+				bar.Describe(fmt.Sprintf("step %d of %d", p.GetDone(), p.GetTotal()))
 			}
 			_ = bar.Add(1)
 		}

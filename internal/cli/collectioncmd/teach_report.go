@@ -30,9 +30,9 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 		return a.PrintProto(resp)
 	}
 	r := resp.GetReport()
-	err = printChoice(a, resp.GetModel(), r)
+	printChoice(a.Out, resp.GetModel(), r)
 	if resp.GetClasses() != nil {
-		err = cmp.Or(err, printClasses(a, resp.GetClasses()))
+		err = printClasses(a, resp.GetClasses())
 	} else {
 		printInspectedArea(a.Out, r)
 		printFindings(a.Out, resp.GetImages())
@@ -47,42 +47,20 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 	return cmp.Or(err, printComparison(a, resp))
 }
 
-// printChoice says which grade and size the model has, how fast it is, and which other models were tried.
-func printChoice(a *cli.App, model *assayv1.ModelRef, r *assayv1.TeachingReport) (err error) {
-	candidates := r.GetCandidates()
-	if at := slices.IndexFunc(candidates, (*assayv1.TeachingCandidate).GetChosen); at >= 0 {
-		c := candidates[at]
-		fmt.Fprintf(a.Out, "\nThe model %s has grade %s, and sees images at %d x %d px. "+
-			"On one core of the node, it allows about %.1f parts a second.\n",
-			nameOf(model), c.GetGrade(), c.GetWidth(), c.GetHeight(), r.GetPartsPerSecond())
-	}
-	if len(candidates) > 1 {
-		err = a.PrintTable("  GRADE\tINPUT\tTIME A PART\tHELD-OUT AUROC\t", func(w io.Writer) {
-			for _, c := range candidates {
-				auroc, remark := "-", ""
-				if c.GetAuroc() > 0 {
-					auroc = fmt.Sprintf("%.1f", 100*c.GetAuroc())
-				}
-				if c.GetChosen() {
-					remark = "chosen"
-				} else if c.GetTooSlow() {
-					remark = "too slow"
-				}
-				fmt.Fprintf(w, "  %s\t%d x %d\t%s\t%s\t%s\n", c.GetGrade(), c.GetWidth(), c.GetHeight(),
-					c.GetPartTime().AsDuration().Round(time.Millisecond), auroc, remark)
-			}
-		})
-	}
+// printChoice says which grade and size the model has, and how fast it is.
+func printChoice(out io.Writer, model *assayv1.ModelRef, r *assayv1.TeachingReport) {
+	fmt.Fprintf(out, "\nThe model %s has grade %s, and sees images at %d x %d px. "+
+		"On one core of the node, it allows about %.1f parts a second.\n",
+		nameOf(model), r.GetGrade(), r.GetWidth(), r.GetHeight(), r.GetPartsPerSecond())
 	const fallback = "The grade standard can miss twice as many defects as the grade fine."
 	switch r.GetFallback() {
 	case "":
 	case "too_slow":
-		fmt.Fprintf(a.Out, "%s To get fine, give a --cycle-time above %s.\n",
-			fallback, (2 * candidates[0].GetPartTime().AsDuration()).Round(time.Millisecond))
+		fmt.Fprintf(out, "%s If your cycle time is above %s, teach again with --grade fine.\n",
+			fallback, r.GetFineCycleTime().AsDuration().Round(time.Millisecond))
 	default:
-		fmt.Fprintln(a.Out, fallback, "To get fine, run 'assay models install backbone', and teach again.")
+		fmt.Fprintln(out, fallback, "To get fine, run 'assay models install backbone', and teach with --grade fine.")
 	}
-	return err
 }
 
 // printInspectedArea says what the model sees of an image, and names the flags that change it.
@@ -210,7 +188,7 @@ func printCounts(out io.Writer, r *assayv1.TeachingReport) {
 		fmt.Fprintln(out, "How many defects it misses is unknown. To find out, teach again with images of bad parts.")
 	case float64(missed)/float64(bad) > eval.MaxMissed:
 		fmt.Fprintln(out, "It misses over a fifth. These help, in this order: better light and optics, "+
-			"boxes around the defects, more parts, a longer --cycle-time.")
+			"boxes around the defects, more parts, another --grade or --size.")
 	case needed > bad:
 		fmt.Fprintf(out, "These are too few bad parts to tell whether it misses less than a fifth. "+
 			"%d in all would do, if it finds all the new ones.\n", needed)

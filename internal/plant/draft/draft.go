@@ -183,6 +183,7 @@ const (
 	ObjectionCameraNotSettable ObjectionCause = "camera_not_settable"
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
 	ObjectionMislabelled       ObjectionCause = "mislabelled"
+	ObjectionTeachingWarning   ObjectionCause = "teaching_warning"
 	// ObjectionOtherPreprocessing is the only objection that nobody can override.
 	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
 )

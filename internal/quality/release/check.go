@@ -97,6 +97,7 @@ func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 			err = c.stoppedCameras(ctx, e)
 		}
 		if err == nil {
+			c.repeatTeachingWarnings(e)
 			c.unsettableCameras(e)
 			err = c.untriedSettings(ctx, e)
 		}
@@ -180,6 +181,14 @@ func (c *check) requireValidLabels(ctx context.Context, e draft.Effect) error {
 		c.object(mislabelled, draft.ObjectionMislabelled, evidence{}, p)
 	}
 	return err
+}
+
+// repeatTeachingWarnings blocks a draft whose model may pass defects according to its own teaching. Any stored version
+// can be put into a draft, so the person who releases it may never have seen that warning.
+func (c *check) repeatTeachingWarnings(e draft.Effect) {
+	for _, p := range c.labels.UnacceptedWarnings(e) {
+		c.object(passesDefects, draft.ObjectionTeachingWarning, evidence{}, p)
+	}
 }
 
 // stoppedCameras blocks a draft that would keep some camera from passing any part. That happens if the draft changes a

@@ -41,10 +41,11 @@ type Bindings interface {
 	RecordUsers(ctx context.Context, recipe string) error
 }
 
-// Labels checks the training images of taught models against what people say about those parts today. See the
-// implementation, learn.Service, for details.
+// Labels checks the training images of taught models against what people say about those parts today, and repeats the
+// warnings that teaching gave about those images. See the implementation, learn.Service, for details.
 type Labels interface {
 	Mislabelled(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
+	UnacceptedWarnings(e draft.Effect) []inspection.Problem
 }
 
 // Gate decides whether a proposed change to recipes or models may go into production. It is safe for concurrent use.
@@ -75,11 +76,14 @@ func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) 
 //   - has a release rule or an unsafe tool
 //   - gets new camera settings
 //   - would stop a camera from passing parts
-//   - gets a model that has learned images which it must not learn
+//   - gets a model that has learned images which it must not learn, or about which teaching has warned
 //   - has confirmed defects or labelled classes on which the change can be tested
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil || len(e.Risks) > 0 || len(viewsWithNewSettings(e)) > 0 {
+			return true, nil
+		}
+		if len(g.labels.UnacceptedWarnings(e)) > 0 {
 			return true, nil
 		}
 		if cameras, err := g.wouldStop(ctx, e); err != nil || len(cameras) > 0 {

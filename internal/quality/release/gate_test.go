@@ -51,13 +51,15 @@ type plant struct {
 	replays []replay.Replay
 	kept    []string
 	fails   bool
-	// mislabelled is what Labels says about every effect.
-	mislabelled []inspection.Problem
+	// mislabelled and warnings are what Labels says about every effect.
+	mislabelled, warnings []inspection.Problem
 }
 
 func (p *plant) Mislabelled(context.Context, draft.Effect) ([]inspection.Problem, error) {
 	return p.mislabelled, nil
 }
+
+func (p *plant) UnacceptedWarnings(draft.Effect) []inspection.Problem { return p.warnings }
 
 func (p *plant) Exclusions(context.Context, string, ...string) ([]testset.Exclusion, error) {
 	return nil, nil
@@ -451,6 +453,22 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 				t.Errorf("%+v: an admin's override: got %+v, %v", c, result, err)
 			}
 		}
+	}
+}
+
+func TestEngineerCanOverrideAWarningOfTeaching(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {}}}
+	p.warnings = []inspection.Problem{inspection.Problemf("GATE_LEARNED_OUTLIERS", "has learned an empty fixture")}
+	g := New(p, p, nil, nil, nil, p)
+	effects := []draft.Effect{effectWith(nil)}
+	if applies, err := g.Applies(t.Context(), effects); !applies {
+		t.Errorf("the gate does not apply to a recipe without confirmed defects: %v", err)
+	}
+	ctx := access.WithCaller(t.Context(), access.Principal{Name: "bob", Role: access.Engineer})
+	_, refusal := g.Check(ctx, draft.Draft{ID: "d"}, effects, draft.ReleaseRequest{})
+	result, err := g.Check(ctx, draft.Draft{ID: "d"}, effects, draft.ReleaseRequest{Override: true})
+	if !errors.Is(refusal, inspection.ErrRefused) || err != nil || len(result.Objections) != 1 {
+		t.Errorf("got %v, and %+v, %v with an override", refusal, result, err)
 	}
 }
 

@@ -46,6 +46,10 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 		DryRun:       r.GetDryRun(),
 		Job:          r.GetJob(),
 		By:           api.AuthorName(ctx, r.GetBy()),
+
+		AcceptOutliers: r.GetAcceptOutliers(),
+		AcceptEscapes:  r.GetAcceptEscapes(),
+		Unsaved:        r.GetEdited() != nil,
 	}
 	if err := api.ValidateAuthor(req.By, ""); err != nil {
 		return nil, err

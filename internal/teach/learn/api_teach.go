@@ -22,9 +22,8 @@ func (s handlers) GetTeachingProgress(
 ) (*assayv1.GetTeachingProgressResponse, error) {
 	p := s.learner.teaching.progressOf(r.GetName())
 	return &assayv1.GetTeachingProgressResponse{
-		Candidates: proto.MapSlice(p.Candidates, fromTeachingCandidate),
-		Done:       int32(p.Done),
-		Total:      int32(p.Total),
+		Done:  int32(p.Done),
+		Total: int32(p.Total),
 	}, nil
 }
 
@@ -62,7 +61,9 @@ func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 			FalseCalls:     int32(r.FalseCalls),
 			Boxes:          int32(r.Boxes),
 			DefectHead:     r.DefectHead,
-			Candidates:     proto.MapSlice(r.Choice.Candidates, fromTeachingCandidate),
+			Grade:          string(r.Choice.Grade),
+			Width:          int32(r.Choice.Size.Width),
+			Height:         int32(r.Choice.Size.Height),
 			PartsPerSecond: r.Choice.PartsPerSecond(),
 			Fallback:       string(r.Choice.Fallback),
 			Budget:         durationpb.New(r.Choice.Budget),
@@ -78,6 +79,9 @@ func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 
 			BackgroundPainted: r.Painted,
 			MaxAngleDeg:       r.MaxAngleDeg,
+		}
+		if r.Choice.Fallback == teach.TooSlow {
+			m.Report.FineCycleTime = durationpb.New(r.Choice.FineCycleTime)
 		}
 		if r.Rise.Regions > 0 {
 			m.Report.ThresholdRise = &assayv1.ThresholdRise{Regions: int32(r.Rise.Regions), Factor: r.Rise.Factor}
@@ -107,18 +111,6 @@ func fromScreenedImage(im worker.ScreenedImage) *assayv1.ScreenedImage {
 		m.GuessOnBackground = im.GuessOnBackground
 	}
 	return m
-}
-
-func fromTeachingCandidate(c teach.Candidate) *assayv1.TeachingCandidate {
-	return &assayv1.TeachingCandidate{
-		Grade:    string(c.Grade),
-		Width:    int32(c.Size.Width),
-		Height:   int32(c.Size.Height),
-		PartTime: durationpb.New(c.PartTime),
-		TooSlow:  c.TooSlow,
-		Auroc:    c.AUROC,
-		Chosen:   c.Chosen,
-	}
 }
 
 // handleSample serves a rendered sample image, so that a user without images can try out teaching. It records nothing.

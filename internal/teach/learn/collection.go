@@ -41,6 +41,8 @@ type choice struct {
 	// learned has the keys of the images and parts that the versions to be replaced have learned, and byEngineer has
 	// those that came from no decision.
 	learned, byEngineer map[string]bool
+	// unaccepted has the IDs of the outliers that those versions have learned, but that nobody has accepted.
+	unaccepted []string
 }
 
 func (c choice) groupOf(it inspection.TestItem) group {
@@ -76,6 +78,9 @@ func (s *Service) withCollection(
 ) (notes []string, err error) {
 	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
 	for _, m := range earlier {
+		if !s.wasActive(m.Ref) {
+			c.unaccepted = append(c.unaccepted, m.Manifest.Training.Outliers...)
+		}
 		for _, im := range m.TrainingImages() {
 			addKeys(c.learned, TrainingKeys(im))
 			if len(im.Operators) == 0 {

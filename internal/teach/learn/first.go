@@ -68,5 +68,9 @@ func (s *Service) trainFirst(
 	t.AsksChooser = choose != nil
 	t.OnProgress = func(p worker.Progress) { s.teaching.setProgress(t.Model, p) }
 	defer s.teaching.setProgress("", worker.Progress{})
-	return s.deps.Worker.Train(ctx, t, images, choose)
+	trained, err := s.deps.Worker.Train(ctx, t, images, choose)
+	if t.Classes == nil {
+		trained.Training.Side = t.Side
+	}
+	return trained, err
 }

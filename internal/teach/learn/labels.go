@@ -155,9 +155,7 @@ func (s *Service) Mislabelled(ctx context.Context, e draft.Effect) (problems []i
 			"would get model %s, which has learned images whose labels were withdrawn or contradicted", ref.Label()),
 			l.contradicts)
 		// A reservation keeps new versions from learning an image. It does not condemn a version that has run before.
-		wasActive := slices.ContainsFunc(s.deps.Versions.Activations(ref.Name),
-			func(a inspection.Activation) bool { return a.To == ref.Version || a.From == ref.Version })
-		if e.Active.Recipe != nil && !wasActive {
+		if e.Active.Recipe != nil && !s.wasActive(ref) {
 			object(inspection.Problemf("GATE_LEARNED_TEST_IMAGES",
 				"would get model %s, which has learned images that are now reserved for testing", ref.Label()),
 				func(im models.TrainingImage) bool { return hasAny(l.reserved, TrainingKeys(im)) })

@@ -70,9 +70,13 @@ func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req Request) 
 		return out, withOmissions(err, leftOut)
 	}
 	out.Notes = slices.Concat(out.Notes, leftOut, notNamed)
-	if err == nil && !req.DryRun && !isNew {
-		err = s.addThresholds(r, &out)
+	if err != nil || req.DryRun || isNew {
+		return out, err
 	}
+	if out.Model, err = s.acceptWarnings(ctx, req, out.Model); err != nil {
+		return out, err
+	}
+	err = s.addThresholds(r, &out)
 	return out, err
 }
 
@@ -119,6 +123,9 @@ func (s *Service) trainAndStore(
 		return out, err
 	}
 	out.Report = new(trained.Report) // The copy keeps the cached job from holding on to the model's files.
+	trained.Training.Outliers = out.Outliers
+	trained.Training.MissedHeldOut = out.Comparison.GetMissedHeldOut()
+	req.removeAccepted(&trained.Training)
 	out.Model, err = s.install(ctx, inspection.Activation{
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),
@@ -171,12 +178,13 @@ func (s *Service) trainSurface(
 }
 
 // newOutliers returns the IDs of the decisions that were learned as good for the first time, although they are unlike
-// most training images. Such an image may show an empty fixture that an operator has cleared by mistake.
+// most training images. Such an image may show an empty fixture that an operator has cleared by mistake. An outlier
+// stays new until somebody accepts it, so that teaching again from a stopped version warns again.
 func newOutliers(req Request, examples []worker.Example, outliers []string) (ids []string) {
 	for _, e := range examples {
 		it := req.items[e.Image]
-		isNew := len(e.Origin.Operators) > 0 && !hasAny(req.choice.learned, imageKeys(it))
-		if isNew && slices.Contains(outliers, e.Key()) {
+		isNew := !hasAny(req.choice.learned, imageKeys(it)) || slices.Contains(req.choice.unaccepted, it.ID)
+		if isNew && len(e.Origin.Operators) > 0 && slices.Contains(outliers, e.Key()) {
 			ids = append(ids, it.ID)
 		}
 	}
@@ -235,8 +243,10 @@ func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req Reques
 	if err == nil && req.IgnoreColour == nil {
 		t.Colour = cmp.Or(active.Manifest.Training.Colour, t.Colour)
 	}
-	if err == nil && req.choosesGrade() {
-		if err := inherit(&t, active, req); err != nil {
+	// The editor's attempts at a first version keep nothing, so that a longer cycle time can still give the grade fine.
+	isFirstAttempt := err != nil && req.Unsaved
+	if base := cmp.Or(req.Base, active); base != nil && !isFirstAttempt && !req.DryRun {
+		if err := inherit(&t, base); err != nil {
 			return t, err
 		}
 	}
@@ -247,24 +257,24 @@ func (s *Service) toolTask(ctx context.Context, r *inspection.Recipe, req Reques
 	return t, nil
 }
 
-// inherit makes t reuse the active model's backbone, grade and input size. If req has a cycle time, only the backbone
-// is reused, because training then chooses the grade and size that fit.
-func inherit(t *worker.TrainTask, active *models.Model, req Request) error {
-	files, err := active.Contents()
+// inherit gives t the grade and the input size of the version that it replaces, unless the request has stated them. A
+// request for another grade inherits nothing, because each grade has its own default size.
+func inherit(t *worker.TrainTask, base *models.Model) error {
+	files, err := base.Contents()
 	if err != nil {
 		return err
 	}
 	grade := taught.GradeOf(files[models.GraphFile])
-	if grade == taught.Fine {
-		t.Backbone = files[models.GraphFile]
-	}
-	if req.CycleTime != 0 {
+	if t.Grade != "" && t.Grade != grade {
 		return nil
 	}
+	if t.Grade == "" && grade == taught.Fine {
+		t.Backbone = files[models.GraphFile]
+	}
 	t.Grade = grade
-	// Reuse the active version's input size if the model inspects whole frames. In a recipe with tools, the input size
-	// is derived from the tools' regions instead.
-	if in := active.Manifest.Inputs[0]; len(t.For.Tools) == 0 {
+	t.Side = cmp.Or(t.Side, base.Manifest.Training.Side)
+	// In a recipe with tools, a size that nobody has stated follows the regions, which may have been resized.
+	if in := base.Manifest.Inputs[0]; t.Side == 0 && len(t.For.Tools) == 0 {
 		t.Side = min(max(int(math.Sqrt(float64(in.Width*in.Height))), taught.MinSide), taught.MaxSide)
 	}
 	return nil

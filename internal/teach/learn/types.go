@@ -13,7 +13,7 @@ import (
 // Request is a request to teach a model from the images of a product's collection.
 type Request struct {
 	Name string // Name is the model's name, which for a new product is also that of the recipe.
-	// Grade is the model type, "standard" or "fine". It is chosen automatically if both Grade and Size are unset.
+	// Grade is the model type, "standard" or "fine". By default, teaching again keeps the grade.
 	Grade string
 	// IgnoreColour is the switch "Ignore colour". If it is nil, the model compares colours, unless its active version
 	// was taught to ignore them.
@@ -23,11 +23,16 @@ type Request struct {
 	Only []string
 	// Decisions also makes the operators' decisions in the collection candidates.
 	Decisions bool
+	// AcceptOutliers and AcceptEscapes accept the warnings Taught.Outliers and Taught.Comparison.MissedHeldOut. The new
+	// version records each warning that is not accepted, so that the gate can object to it.
+	AcceptOutliers, AcceptEscapes bool
+	// Unsaved is true if the recipe comes from the editor or from a file.
+	Unsaved bool
 	// Base is the version on which the request builds, for example that of a draft. It may be nil.
 	Base   *models.Model
 	items  []inspection.TestItem // the images that were chosen from the collection
 	choice choice
-	// CycleTime is the time from one part to the next. It limits how slow the model may be.
+	// CycleTime is the time from one part to the next. It decides a first version's grade.
 	CycleTime time.Duration
 	// ReviewShare is the fraction of a new product's good parts that may be sent to review. 0 selects a default.
 	ReviewShare float64

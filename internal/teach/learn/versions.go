@@ -3,6 +3,7 @@ package learn
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -23,6 +24,12 @@ func (s *Service) install(
 		return ref, err
 	}
 	return s.addVersion(ctx, by, t.Files)
+}
+
+// wasActive reports whether a version is or has been the active version of its model.
+func (s *Service) wasActive(ref inspection.ModelRef) bool {
+	return slices.ContainsFunc(s.deps.Versions.Activations(ref.Name),
+		func(a inspection.Activation) bool { return a.To == ref.Version || a.From == ref.Version })
 }
 
 func (s *Service) addVersion(

@@ -16,15 +16,11 @@ const (
 
 // DefaultSide returns the default side length of the model's input image, in pixels. It is 384 for grade Standard,
 // which loses accuracy below that. It is smaller for grade Fine, which would be too slow at 384.
-func (g Grade) DefaultSide() int { return g.Sides()[0] }
-
-// Sides returns the input sizes worth trying, as side lengths in pixels, smallest first. Training compares them if it
-// has images of bad parts.
-func (g Grade) Sides() []int {
+func (g Grade) DefaultSide() int {
 	if g == Fine {
-		return []int{256, 384, 512}
+		return 256
 	}
-	return []int{384, 512}
+	return 384
 }
 
 // Size is the width and height of a model's input image, in pixels. Both are multiples of Stride.

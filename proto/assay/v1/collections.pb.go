@@ -1067,12 +1067,13 @@ type TeachCollectionRequest struct {
 	NewProduct *NewProduct `protobuf:"bytes,11,opt,name=new_product,json=newProduct,proto3" json:"new_product,omitempty"`
 	// The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
 	Tool string `protobuf:"bytes,3,opt,name=tool,proto3" json:"tool,omitempty"`
-	// standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or
-	// else chooses them.
+	// standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if
+	// that is fast enough, or standard if the request has only a `size`.
 	Grade string `protobuf:"bytes,4,opt,name=grade,proto3" json:"grade,omitempty"`
-	// The side of the model's input in px.
+	// The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
 	Size int32 `protobuf:"varint,12,opt,name=size,proto3" json:"size,omitempty"`
-	// The time from one part to the next, within which the node chooses grade and size. The default is one second.
+	// The time from one part to the next. A first version gets the grade fine if that needs at most half of this time.
+	// The default is one second.
 	CycleTime *durationpb.Duration `protobuf:"bytes,13,opt,name=cycle_time,json=cycleTime,proto3" json:"cycle_time,omitempty"`
 	// The fraction of the good parts that may go to review. It is written into the draft's recipe.
 	ReviewShare float64 `protobuf:"fixed64,14,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
@@ -1097,10 +1098,13 @@ type TeachCollectionRequest struct {
 	// Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has
 	// chosen a use. Decisions that the replaced version has learned are taught again in any case.
 	Decisions bool `protobuf:"varint,60,opt,name=decisions,proto3" json:"decisions,omitempty"`
-	// Save the draft although the response has `outliers`.
+	// Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a
+	// `job` is repeated to accept its outliers, the same model is stored again as the next version.
 	AcceptOutliers bool `protobuf:"varint,61,opt,name=accept_outliers,json=acceptOutliers,proto3" json:"accept_outliers,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
+	AcceptEscapes bool `protobuf:"varint,70,opt,name=accept_escapes,json=acceptEscapes,proto3" json:"accept_escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TeachCollectionRequest) Reset() {
@@ -1259,6 +1263,13 @@ func (x *TeachCollectionRequest) GetAcceptOutliers() bool {
 	return false
 }
 
+func (x *TeachCollectionRequest) GetAcceptEscapes() bool {
+	if x != nil {
+		return x.AcceptEscapes
+	}
+	return false
+}
+
 // Says what the model of a new product sees. All positions are in px of the images.
 type NewProduct struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1364,7 +1375,7 @@ type TeachCollectionResponse struct {
 	// The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have
 	// heatmaps, and the list is empty for a classifier.
 	Images []*ScreenedImage `protobuf:"bytes,13,rep,name=images,proto3" json:"images,omitempty"`
-	// Absent after a dry run. For a classifier, it has only the speed and `fallback`.
+	// Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
 	Report *TeachingReport `protobuf:"bytes,14,opt,name=report,proto3" json:"report,omitempty"`
 	// What a person should know, such as the images that were left out.
 	Notes []string `protobuf:"bytes,15,rep,name=notes,proto3" json:"notes,omitempty"`
@@ -1519,7 +1530,7 @@ type TeachingComparison struct {
 	Active    *VersionScore `protobuf:"bytes,4,opt,name=active,proto3" json:"active,omitempty"`
 	Candidate *VersionScore `protobuf:"bytes,5,opt,name=candidate,proto3" json:"candidate,omitempty"`
 	// The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation.
-	// The candidate may therefore miss similar defects.
+	// The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes.
 	MissedHeldOut []string `protobuf:"bytes,6,rep,name=missed_held_out,json=missedHeldOut,proto3" json:"missed_held_out,omitempty"`
 	// The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds
 	// them would flag too many good parts. The gate objects to such a draft.
@@ -2353,7 +2364,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xea\x04\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\x91\x05\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12.\n" +
@@ -2376,7 +2387,8 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\bno_draft\x18\x11 \x01(\bR\anoDraft\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x1c\n" +
 	"\tdecisions\x18< \x01(\bR\tdecisions\x12'\n" +
-	"\x0faccept_outliers\x18= \x01(\bR\x0eacceptOutliersB\x10\n" +
+	"\x0faccept_outliers\x18= \x01(\bR\x0eacceptOutliers\x12%\n" +
+	"\x0eaccept_escapes\x18F \x01(\bR\racceptEscapesB\x10\n" +
 	"\x0e_ignore_colourB\r\n" +
 	"\v_whole_crop\"\xe4\x01\n" +
 	"\n" +

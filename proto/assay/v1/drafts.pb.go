@@ -121,6 +121,9 @@ const (
 	ObjectionCause_OBJECTION_CAUSE_OTHER_PREPROCESSING ObjectionCause = 41
 	// A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
 	ObjectionCause_OBJECTION_CAUSE_MISLABELLED ObjectionCause = 60
+	// Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version
+	// finds, and nobody has accepted that.
+	ObjectionCause_OBJECTION_CAUSE_TEACHING_WARNING ObjectionCause = 70
 )
 
 // Enum value maps for ObjectionCause.
@@ -146,6 +149,7 @@ var (
 		40: "OBJECTION_CAUSE_CHANGES_CLASSES",
 		41: "OBJECTION_CAUSE_OTHER_PREPROCESSING",
 		60: "OBJECTION_CAUSE_MISLABELLED",
+		70: "OBJECTION_CAUSE_TEACHING_WARNING",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":         0,
@@ -168,6 +172,7 @@ var (
 		"OBJECTION_CAUSE_CHANGES_CLASSES":     40,
 		"OBJECTION_CAUSE_OTHER_PREPROCESSING": 41,
 		"OBJECTION_CAUSE_MISLABELLED":         60,
+		"OBJECTION_CAUSE_TEACHING_WARNING":    70,
 	}
 )
 
@@ -1904,7 +1909,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xc8\x05\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xee\x05\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1926,7 +1931,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x14\x12#\n" +
 	"\x1fOBJECTION_CAUSE_CHANGES_CLASSES\x10(\x12'\n" +
 	"#OBJECTION_CAUSE_OTHER_PREPROCESSING\x10)\x12\x1f\n" +
-	"\x1bOBJECTION_CAUSE_MISLABELLED\x10<2\x91\a\n" +
+	"\x1bOBJECTION_CAUSE_MISLABELLED\x10<\x12$\n" +
+	" OBJECTION_CAUSE_TEACHING_WARNING\x10F2\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +

@@ -777,12 +777,17 @@ type TeachingReport struct {
 	FalseCalls int32 `protobuf:"varint,5,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
 	// The number of defects that are marked with a box in the training images.
 	Boxes int32 `protobuf:"varint,6,opt,name=boxes,proto3" json:"boxes,omitempty"`
-	// The model types and input sizes that were tried, in order.
-	Candidates []*TeachingCandidate `protobuf:"bytes,7,rep,name=candidates,proto3" json:"candidates,omitempty"`
+	// The model's grade: standard or fine.
+	Grade string `protobuf:"bytes,70,opt,name=grade,proto3" json:"grade,omitempty"`
+	// The size of the model's input, in px.
+	Width  int32 `protobuf:"varint,71,opt,name=width,proto3" json:"width,omitempty"`
+	Height int32 `protobuf:"varint,72,opt,name=height,proto3" json:"height,omitempty"`
 	// The model's throughput on one core of this node, excluding decoding and locating.
 	PartsPerSecond float64 `protobuf:"fixed64,8,opt,name=parts_per_second,json=partsPerSecond,proto3" json:"parts_per_second,omitempty"`
 	// Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty.
 	Fallback string `protobuf:"bytes,9,opt,name=fallback,proto3" json:"fallback,omitempty"`
+	// The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+	FineCycleTime *durationpb.Duration `protobuf:"bytes,73,opt,name=fine_cycle_time,json=fineCycleTime,proto3,oneof" json:"fine_cycle_time,omitempty"`
 	// The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
 	Budget *durationpb.Duration `protobuf:"bytes,10,opt,name=budget,proto3" json:"budget,omitempty"`
 	// True if the model has a defect head, which was trained on the marked defects. Without one, the user's boxes serve
@@ -891,11 +896,25 @@ func (x *TeachingReport) GetBoxes() int32 {
 	return 0
 }
 
-func (x *TeachingReport) GetCandidates() []*TeachingCandidate {
+func (x *TeachingReport) GetGrade() string {
 	if x != nil {
-		return x.Candidates
+		return x.Grade
 	}
-	return nil
+	return ""
+}
+
+func (x *TeachingReport) GetWidth() int32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
 }
 
 func (x *TeachingReport) GetPartsPerSecond() float64 {
@@ -910,6 +929,13 @@ func (x *TeachingReport) GetFallback() string {
 		return x.Fallback
 	}
 	return ""
+}
+
+func (x *TeachingReport) GetFineCycleTime() *durationpb.Duration {
+	if x != nil {
+		return x.FineCycleTime
+	}
+	return nil
 }
 
 func (x *TeachingReport) GetBudget() *durationpb.Duration {
@@ -1060,103 +1086,6 @@ func (x *ThresholdRise) GetFactor() float64 {
 	return 0
 }
 
-// A combination of model type (grade) and input size that was considered for a new model.
-type TeachingCandidate struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Grade string                 `protobuf:"bytes,1,opt,name=grade,proto3" json:"grade,omitempty"`
-	// The size of the model's input, in px.
-	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
-	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
-	// The time needed for all views and regions of one part.
-	PartTime *durationpb.Duration `protobuf:"bytes,4,opt,name=part_time,json=partTime,proto3" json:"part_time,omitempty"`
-	// True if this model was not trained, because inspection would take more than half of the cycle time.
-	TooSlow bool `protobuf:"varint,5,opt,name=too_slow,json=tooSlow,proto3" json:"too_slow,omitempty"`
-	// The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-	Auroc         float64 `protobuf:"fixed64,6,opt,name=auroc,proto3" json:"auroc,omitempty"`
-	Chosen        bool    `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TeachingCandidate) Reset() {
-	*x = TeachingCandidate{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TeachingCandidate) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TeachingCandidate) ProtoMessage() {}
-
-func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
-func (*TeachingCandidate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
-}
-
-func (x *TeachingCandidate) GetGrade() string {
-	if x != nil {
-		return x.Grade
-	}
-	return ""
-}
-
-func (x *TeachingCandidate) GetWidth() int32 {
-	if x != nil {
-		return x.Width
-	}
-	return 0
-}
-
-func (x *TeachingCandidate) GetHeight() int32 {
-	if x != nil {
-		return x.Height
-	}
-	return 0
-}
-
-func (x *TeachingCandidate) GetPartTime() *durationpb.Duration {
-	if x != nil {
-		return x.PartTime
-	}
-	return nil
-}
-
-func (x *TeachingCandidate) GetTooSlow() bool {
-	if x != nil {
-		return x.TooSlow
-	}
-	return false
-}
-
-func (x *TeachingCandidate) GetAuroc() float64 {
-	if x != nil {
-		return x.Auroc
-	}
-	return 0
-}
-
-func (x *TeachingCandidate) GetChosen() bool {
-	if x != nil {
-		return x.Chosen
-	}
-	return false
-}
-
 type GetTeachingProgressRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the model.
@@ -1167,7 +1096,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +1108,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +1121,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -1204,9 +1133,7 @@ func (x *GetTeachingProgressRequest) GetName() string {
 
 type GetTeachingProgressResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The model types and input sizes that have been tried so far.
-	Candidates []*TeachingCandidate `protobuf:"bytes,1,rep,name=candidates,proto3" json:"candidates,omitempty"`
-	// The number of completed steps for the current candidate.
+	// The number of completed steps.
 	Done          int32 `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
 	Total         int32 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1215,7 +1142,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1154,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,14 +1167,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
-}
-
-func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
-	if x != nil {
-		return x.Candidates
-	}
-	return nil
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetTeachingProgressResponse) GetDone() int32 {
@@ -1276,7 +1196,7 @@ type CancelTeachingRequest struct {
 
 func (x *CancelTeachingRequest) Reset() {
 	*x = CancelTeachingRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1208,7 @@ func (x *CancelTeachingRequest) String() string {
 func (*CancelTeachingRequest) ProtoMessage() {}
 
 func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1221,7 @@ func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
 func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CancelTeachingRequest) GetName() string {
@@ -1326,7 +1246,7 @@ type CancelTeachingResponse struct {
 
 func (x *CancelTeachingResponse) Reset() {
 	*x = CancelTeachingResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1258,7 @@ func (x *CancelTeachingResponse) String() string {
 func (*CancelTeachingResponse) ProtoMessage() {}
 
 func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1271,7 @@ func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
 func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
 }
 
 // A training image, compared with the others.
@@ -1392,7 +1312,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1324,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1337,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -1542,7 +1462,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1474,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1487,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -1595,7 +1515,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1607,7 +1527,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1620,7 +1540,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -1664,7 +1584,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1596,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1609,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -1772,7 +1692,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
-	" \x01(\tR\x06serial\"\xe1\x06\n" +
+	" \x01(\tR\x06serial\"\xc4\a\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -1781,12 +1701,13 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"good_parts\x18\x04 \x01(\x05R\tgoodParts\x12\x1f\n" +
 	"\vfalse_calls\x18\x05 \x01(\x05R\n" +
 	"falseCalls\x12\x14\n" +
-	"\x05boxes\x18\x06 \x01(\x05R\x05boxes\x12;\n" +
-	"\n" +
-	"candidates\x18\a \x03(\v2\x1b.assay.v1.TeachingCandidateR\n" +
-	"candidates\x12(\n" +
+	"\x05boxes\x18\x06 \x01(\x05R\x05boxes\x12\x14\n" +
+	"\x05grade\x18F \x01(\tR\x05grade\x12\x14\n" +
+	"\x05width\x18G \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18H \x01(\x05R\x06height\x12(\n" +
 	"\x10parts_per_second\x18\b \x01(\x01R\x0epartsPerSecond\x12\x1a\n" +
-	"\bfallback\x18\t \x01(\tR\bfallback\x121\n" +
+	"\bfallback\x18\t \x01(\tR\bfallback\x12F\n" +
+	"\x0ffine_cycle_time\x18I \x01(\v2\x19.google.protobuf.DurationH\x00R\rfineCycleTime\x88\x01\x01\x121\n" +
 	"\x06budget\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1f\n" +
 	"\vdefect_head\x18\v \x01(\bR\n" +
@@ -1798,30 +1719,20 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"inputImage\x12+\n" +
 	"\x11background_varies\x18\x0f \x01(\bR\x10backgroundVaries\x12)\n" +
 	"\aoutline\x18\x10 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12C\n" +
-	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x00R\rthresholdRise\x88\x01\x01\x12\x14\n" +
+	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x01R\rthresholdRise\x88\x01\x01\x12\x14\n" +
 	"\x05align\x18\x15 \x01(\tR\x05align\x12-\n" +
 	"\tinspected\x18\x16 \x03(\v2\x0f.assay.v1.PointR\tinspected\x12'\n" +
 	"\x0finspected_image\x18\x17 \x01(\x05R\x0einspectedImage\x12-\n" +
 	"\x12background_painted\x18\x1e \x01(\bR\x11backgroundPainted\x12\"\n" +
-	"\rmax_angle_deg\x18\x1f \x01(\x01R\vmaxAngleDegB\x11\n" +
+	"\rmax_angle_deg\x18\x1f \x01(\x01R\vmaxAngleDegB\x12\n" +
+	"\x10_fine_cycle_timeB\x11\n" +
 	"\x0f_threshold_rise\"A\n" +
 	"\rThresholdRise\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\x05R\aregions\x12\x16\n" +
-	"\x06factor\x18\x02 \x01(\x01R\x06factor\"\xd8\x01\n" +
-	"\x11TeachingCandidate\x12\x14\n" +
-	"\x05grade\x18\x01 \x01(\tR\x05grade\x12\x14\n" +
-	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
-	"\x06height\x18\x03 \x01(\x05R\x06height\x126\n" +
-	"\tpart_time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bpartTime\x12\x19\n" +
-	"\btoo_slow\x18\x05 \x01(\bR\atooSlow\x12\x14\n" +
-	"\x05auroc\x18\x06 \x01(\x01R\x05auroc\x12\x16\n" +
-	"\x06chosen\x18\a \x01(\bR\x06chosen\"0\n" +
+	"\x06factor\x18\x02 \x01(\x01R\x06factor\"0\n" +
 	"\x1aGetTeachingProgressRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x84\x01\n" +
-	"\x1bGetTeachingProgressResponse\x12;\n" +
-	"\n" +
-	"candidates\x18\x01 \x03(\v2\x1b.assay.v1.TeachingCandidateR\n" +
-	"candidates\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"G\n" +
+	"\x1bGetTeachingProgressResponse\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x05R\x04done\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\x05R\x05total\"=\n" +
 	"\x15CancelTeachingRequest\x12\x12\n" +
@@ -1885,7 +1796,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_assay_v1_products_proto_goTypes = []any{
 	(ImageWarning)(0),                   // 0: assay.v1.ImageWarning
 	(*ListProductsRequest)(nil),         // 1: assay.v1.ListProductsRequest
@@ -1899,62 +1810,59 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*LabelledFile)(nil),                // 9: assay.v1.LabelledFile
 	(*TeachingReport)(nil),              // 10: assay.v1.TeachingReport
 	(*ThresholdRise)(nil),               // 11: assay.v1.ThresholdRise
-	(*TeachingCandidate)(nil),           // 12: assay.v1.TeachingCandidate
-	(*GetTeachingProgressRequest)(nil),  // 13: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 14: assay.v1.GetTeachingProgressResponse
-	(*CancelTeachingRequest)(nil),       // 15: assay.v1.CancelTeachingRequest
-	(*CancelTeachingResponse)(nil),      // 16: assay.v1.CancelTeachingResponse
-	(*ScreenedImage)(nil),               // 17: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 18: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 19: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 20: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 21: assay.v1.ModelRef
-	(*Rate)(nil),                        // 22: assay.v1.Rate
-	(*Thresholds)(nil),                  // 23: assay.v1.Thresholds
-	(*Box)(nil),                         // 24: assay.v1.Box
-	(ImageFormat)(0),                    // 25: assay.v1.ImageFormat
-	(*durationpb.Duration)(nil),         // 26: google.protobuf.Duration
-	(*Point)(nil),                       // 27: assay.v1.Point
-	(*Pose)(nil),                        // 28: assay.v1.Pose
+	(*GetTeachingProgressRequest)(nil),  // 12: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 13: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 14: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 15: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 16: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 17: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 18: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 19: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 20: assay.v1.ModelRef
+	(*Rate)(nil),                        // 21: assay.v1.Rate
+	(*Thresholds)(nil),                  // 22: assay.v1.Thresholds
+	(*Box)(nil),                         // 23: assay.v1.Box
+	(ImageFormat)(0),                    // 24: assay.v1.ImageFormat
+	(*durationpb.Duration)(nil),         // 25: google.protobuf.Duration
+	(*Point)(nil),                       // 26: assay.v1.Point
+	(*Pose)(nil),                        // 27: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	21, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	20, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	6,  // 2: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
 	4,  // 3: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
-	22, // 4: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	22, // 5: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	21, // 4: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	21, // 5: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
 	7,  // 6: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
 	7,  // 7: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
 	5,  // 8: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
-	23, // 9: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	23, // 10: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
-	24, // 11: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	25, // 12: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
-	12, // 13: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	26, // 14: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	27, // 15: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	22, // 9: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	22, // 10: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	23, // 11: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	24, // 12: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	25, // 13: assay.v1.TeachingReport.fine_cycle_time:type_name -> google.protobuf.Duration
+	25, // 14: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	26, // 15: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
 	11, // 16: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
-	27, // 17: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
-	26, // 18: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	12, // 19: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	0,  // 20: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	24, // 21: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	24, // 22: assay.v1.ScreenedImage.object:type_name -> assay.v1.Box
-	28, // 23: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	1,  // 24: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	13, // 25: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	15, // 26: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	18, // 27: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	2,  // 28: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	14, // 29: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	16, // 30: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	19, // 31: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	28, // [28:32] is the sub-list for method output_type
-	24, // [24:28] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	26, // 17: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
+	0,  // 18: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	23, // 19: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	23, // 20: assay.v1.ScreenedImage.object:type_name -> assay.v1.Box
+	27, // 21: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	1,  // 22: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	12, // 23: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	14, // 24: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	17, // 25: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	2,  // 26: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	13, // 27: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	15, // 28: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	18, // 29: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	26, // [26:30] is the sub-list for method output_type
+	22, // [22:26] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -1966,14 +1874,14 @@ func file_assay_v1_products_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_products_proto_msgTypes[9].OneofWrappers = []any{}
-	file_assay_v1_products_proto_msgTypes[16].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   20,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,35 @@ func TestCommandTeachesADraftAndThenTeachesAgainFromTheCollection(t *testing.T) 
 		"Before teaching",
 		"After teaching",
 	)
+}
+
+func TestDraftsOfOtherSizesAreComparedAndTeachingAgainKeepsTheSize(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	// The box makes the model's area a region, whose size would otherwise decide the model's input.
+	l.Teach("--name=cover", "--size=128", "--box=0,0,256,256", writeCovers(t.TempDir(), "good", 0, 4, parts.Good))
+	reserved := t.TempDir()
+	writeCovers(reserved, "good", 10, 2, parts.Good)
+	writeCovers(reserved, "defect", 20, 1, parts.MissingPlate)
+	l.MustAssay("testsets", "add", "cover", reserved, "--use", "testing")
+
+	const kept = "has grade standard, and sees images at 128 x 128 px"
+	const stated = "has grade standard, and sees images at 160 x 160 px"
+	var drafts []string
+	for want, flag := range map[string]string{kept: "--cycle-time=1m", stated: "--size=160"} {
+		out := l.MustAssay("teach", "--name=cover", flag)
+		testutil.WantText(t, out, want, "of 4 good parts")
+		id := regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
+		drafts = append(drafts, id)
+		if want == stated {
+			out = l.MustAssay("teach", "--name=cover", "--draft", id, "--review-share=20%")
+			testutil.WantText(t, out, stated)
+			drafts[len(drafts)-1] = regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
+		}
+	}
+	for _, id := range drafts {
+		t.Log(l.MustAssay("collection", "cover", "--draft", id))
+	}
 }
 
 func TestCommandNamesOutliersAndRepeatedParts(t *testing.T) {

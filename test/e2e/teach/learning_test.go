@@ -6,6 +6,7 @@ import (
 	"image"
 	"image/jpeg"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -72,8 +73,12 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	if second.GetDraft() != "" || !slices.Contains(second.GetOutliers(), learned) {
 		t.Fatalf("got the draft %q and the outliers %q, want only outliers", second.GetDraft(), second.GetOutliers())
 	}
+	// Version 2 keeps the warning, so accepting it stores the same model as version 3, however often that is asked for.
 	req.AcceptOutliers = true
+	must(client.TeachCollection(t.Context(), req))
 	second = must(client.TeachCollection(t.Context(), req))
+	_, errs, _ := l.Assay("recipes", "release", "cover@2", "--reason", "the stopped version")
+	testutil.WantText(t, errs, "has learned outliers as good")
 	if c := second.GetComparison(); c.GetNewGood() != 4 || c.GetActive().GetFalseCalls() != 4 || c.GetNewBad() != 1 ||
 		c.GetCandidate().GetFalseCalls() == 4 || c.GetCandidate().GetMissed() > 0 || len(c.GetLost()) > 0 {
 		t.Errorf("got %v, want fewer false calls, and the defect found", c)
@@ -82,14 +87,14 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	hasOrigin := slices.ContainsFunc(tr.Images, func(im models.TrainingImage) bool {
 		return string(im.Result) == learned && slices.Equal(im.Operators, []string{"anna"})
 	})
-	if second.GetModel().GetVersion() != "2" || len(tr.Images) != 25 || !hasOrigin || tr.HeldOut.BadParts > 0 {
-		t.Errorf("got %+v, want version 2 with five more images and their origin, but no independent defect", tr)
+	if second.GetModel().GetVersion() != "3" || len(tr.Images) != 25 || !hasOrigin || tr.HeldOut.BadParts > 0 {
+		t.Errorf("got %+v, want version 3 with five more images and their origin, but no independent defect", tr)
 	}
 	l.Restart()
 	l.WaitReady()
 	client = assayv1.NewCollectionServiceClient(l.Conn()) // The restart has closed the connection.
 
-	// Version 2 learned that stamped covers are good. Now an operator judges one bad. Version 2 would pass that
+	// Version 3 learned that stamped covers are good. Now an operator judges one bad. Version 3 would pass that
 	// confirmed defect, so releasing it must fail. Cover 7 was taught without a stamp, so nothing else can flag it.
 	contrary := l.decide(7, parts.Stamped, "judged_bad")
 	wantError(t, l.releaseDraft(second.GetDraft()), "would pass 1 confirmed defect (cover-007)")
@@ -105,7 +110,7 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	}
 	check(l.releaseDraft(second.GetDraft()))
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
-		t.Errorf("got %v, want the threshold that is built into version 2", rule)
+		t.Errorf("got %v, want the threshold that is built into version 3", rule)
 	}
 	// The gate has shown that a new stamped cover passes. A learned false call now passes on the line too.
 	if a := l.send(parts.Serial(5), must(parts.JPEG(110, parts.Stamped))); a.Verdict != inspection.Pass {
@@ -114,14 +119,14 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 
 	// Teaching again keeps the learned decisions without being asked, and names the one that was withdrawn.
 	l.withdraw(learned, "not not first")
-	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(5)+";")
+	l.waitForWarning("cover@3 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(5)+";")
 	third := must(client.TeachCollection(t.Context(), &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve"}))
 	if good, bad := l.decidedCrops(third); good != 3 || bad != 1 {
 		t.Errorf("got %d good and %d bad decisions, want all but the withdrawn one", good, bad)
 	}
-	testutil.WantText(t, fmt.Sprint(third.GetNotes()), "cover@2 has learned: result "+learned)
+	testutil.WantText(t, fmt.Sprint(third.GetNotes()), "cover@3 has learned: result "+learned)
 	check(l.releaseDraft(third.GetDraft()))
-	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(5))
+	l.waitForWarning("cover@3 learned result "+learned, "It has been replaced", parts.Serial(5))
 }
 
 func TestCommandStopsForOutliersAndWarnsOfOldThresholds(t *testing.T) {
@@ -135,7 +140,15 @@ func TestCommandStopsForOutliersAndWarnsOfOldThresholds(t *testing.T) {
 	if got := l.product().GetModel().GetVersion(); got != "1" {
 		t.Errorf("version %s is active, want 1", got)
 	}
-	l.MustAssay("recipes", "release", "cover@2", "--reason", "without its thresholds")
+
+	// The stopped version stays stored, but neither releasing it nor teaching again from it gets round the warning.
+	_, errs, _ = l.Assay("recipes", "release", "cover@2", "--reason", "without its thresholds")
+	testutil.WantText(t, errs, "cover@2, which has learned outliers as good", empty, "--override")
+	stopped := regexp.MustCompile(`release ([0-9a-f]{12})`).FindStringSubmatch(errs)[1]
+	_, errs, _ = l.Assay("teach", "--name=cover", "--draft", stopped)
+	testutil.WantText(t, errs, "no draft is saved")
+
+	l.MustAssay("recipes", "release", "cover@2", "--override", "--reason", "without its thresholds")
 	l.waitForWarning("the thresholds of recipe cover were set before cover@2")
 }
 

@@ -89,6 +89,8 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_NO_DEFECTS: 'images',
   GATE_LABELS_CHANGED: 'images',
   GATE_LEARNED_TEST_IMAGES: 'images',
+  GATE_LEARNED_OUTLIERS: 'images',
+  GATE_MISSES_HELD_OUT: 'images',
   GATE_NO_GOOD_IMAGES: 'images',
   GATE_TOO_SLOW: 'checks',
   GATE_UNTRIED_SETTINGS: 'checks',

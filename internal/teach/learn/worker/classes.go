@@ -54,11 +54,7 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg teach.Config, image
 	for _, skipped := range m.Skipped {
 		out.Sorted.Skipped[skipped.Name] = skipped.Err.Error()
 	}
-	out.Report.Choice = teach.Choice{
-		Candidates: []teach.Candidate{{Grade: m.Grade, Size: m.Size, PartTime: m.PartTime, Chosen: true}},
-		PartTime:   m.PartTime,
-		Budget:     m.Budget,
-	}
+	out.Report.Choice = teach.Choice{Grade: m.Grade, Size: m.Size, PartTime: m.PartTime, Budget: m.Budget}
 	if m.LessAccurate() && t.Grade == "" {
 		out.Report.Choice.Fallback = teach.NoBackbone
 	}

@@ -15,9 +15,7 @@ import (
 
 // Progress reports the progress of training.
 type Progress struct {
-	// Candidates lists the combinations of model type and input size that have been tried so far.
-	Candidates  []teach.Candidate
-	Done, Total int // Done and Total count the training steps of the model that is being tried now.
+	Done, Total int // Done and Total count the training steps.
 }
 
 // Report summarises the cross-validation of a new model. It counts parts, not images: a part counts as flagged if any
@@ -84,24 +82,15 @@ func (t *TrainTask) firstRequest(req teach.Request, set trainingSet) teach.Reque
 		req = req.ForRecipe(t.For, t.Model)
 	}
 	req.Defects = t.markedDefects(req.Defects, set)
-	// ScreenOnly only looks for problems in the images, so skip the slow steps. Fixing the grade avoids training
-	// several candidate models. Assigning all bad images to one part leaves too few bad parts to train a classifier.
+	// ScreenOnly only looks for problems in the images, so skip the slow steps. The grade standard is the faster
+	// one. Assigning all bad images to one part leaves too few bad parts to train a defect head.
 	if t.ScreenOnly {
 		req.Grade = taught.Standard
 		for i := range req.Defects {
 			req.Defects[i].Part = "bad"
 		}
 	}
-	var progress Progress
-	req.Progress = func(done, total int) {
-		progress.Done = done
-		progress.Total = total
-		t.OnProgress(progress)
-	}
-	req.OnCandidate = func(c teach.Candidate) {
-		progress = Progress{Candidates: append(progress.Candidates, c)}
-		t.OnProgress(progress)
-	}
+	req.Progress = func(done, total int) { t.OnProgress(Progress{Done: done, Total: total}) }
 	return req
 }
 

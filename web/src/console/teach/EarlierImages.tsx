@@ -3,7 +3,7 @@ import { usePolled, useRequest } from '../../ui/hooks.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { readItems, removeItems } from './lessonImages.ts'
+import { readItems, removeItems } from './teachingImages.ts'
 import type { Teaching } from './useTeaching.ts'
 
 /** Milliseconds. */

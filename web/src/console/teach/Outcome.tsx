@@ -2,11 +2,10 @@ import { useEffect, useRef } from 'react'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
-import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
+import type { TeachingReport } from '../../wire.gen.ts'
 import { InstallAddon, useAddon } from '../addons/Addon.tsx'
 import { Card, Note, Status } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
-import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { badPartsNeeded, maxMissed } from './confidence.ts'
@@ -52,15 +51,12 @@ export function Outcome({ teaching, pxPerMm }: Props) {
 function Progress({ teaching }: { teaching: Teaching }) {
   const text = useTexts(texts)
   const url = apiURL('/v1/products/{name}/progress', { path: { name: teaching.model } })
-  const { done = 0, total = 0, candidates = [] } = useResource(url, pollInterval).value ?? {}
+  const { done = 0, total = 0 } = useResource(url, pollInterval).value ?? {}
   const isCounting = done < total - 1 // the last step is long, and a full bar would look stuck
   const steps =
-    teaching.running === 'check'
-      ? [text.steps.screen]
-      : [text.steps.learn(candidates.length + Number(total > 0) || 1), text.steps.finish]
-  const hasBegun = total + candidates.length > 0
-  const running = total > 0 ? 1 : steps.length
-  const at = hasBegun ? running : 0
+    teaching.running === 'check' ? [text.steps.screen] : [text.steps.learn, text.steps.finish]
+  const running = done < total ? 1 : steps.length
+  const at = total > 0 ? running : 0
   const stop = (
     <button className="button-secondary" onClick={teaching.cancel}>
       {text.abort}
@@ -83,7 +79,7 @@ function Progress({ teaching }: { teaching: Teaching }) {
 
 function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingReport }) {
   const text = useTexts(texts)
-  const { badParts, found, candidates, fallback, thresholdRise: rise } = report
+  const { badParts, found, fallback, thresholdRise: rise } = report
   const { good, bad, selected, screened } = teaching
   const missesMany = (badParts - found) / badParts > maxMissed
   const needed = badPartsNeeded(badParts - found)
@@ -98,7 +94,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
       </button>
     )
   const stale = !teaching.isCurrent && <Status tone="warning">{text.stale}</Status>
-  const cycleForFine = Math.ceil(20 * parseFloat(candidates[0].partTime)) / 10
+  const cycleForFine = Math.ceil(10 * parseFloat(report.fineCycleTime ?? '0')) / 10
   return (
     <Card title={text.result} actions={stale}>
       <div className="teach-report">
@@ -141,7 +137,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
             fallback && <MissingBackbone teaching={teaching} />
           )}
           <Fold title={text.advancedResult}>
-            <Candidates candidates={candidates} />
+            <p>{text.gradeAndSize(text.grades[report.grade], report.width, report.height)}</p>
             <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
             {badParts > 0 && (
               <p>
@@ -163,38 +159,6 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
         </div>
       </div>
     </Card>
-  )
-}
-
-function Candidates({ candidates }: { candidates: TeachingCandidate[] }) {
-  const text = useTexts(texts)
-  const grade = (c: TeachingCandidate) => (
-    <>
-      {text.grades[c.grade]} {c.chosen && <Status tone="good">{text.taken}</Status>}
-      {c.tooSlow && <Status tone="neutral">{text.tooSlow}</Status>}
-    </>
-  )
-  return (
-    <Table
-      label={text.tried}
-      rows={candidates}
-      keyOf={(c) => candidates.indexOf(c)}
-      empty=""
-      columns={[
-        { title: text.grade, cell: grade },
-        { title: text.input, kind: 'number', cell: (c) => `${c.width} × ${c.height}` },
-        {
-          title: text.partTime,
-          kind: 'number',
-          cell: (c) => Math.round(1000 * parseFloat(c.partTime)),
-        },
-        {
-          title: text.auroc,
-          kind: 'number',
-          cell: (c) => (c.auroc ? (100 * c.auroc).toFixed(1) : '–'),
-        },
-      ]}
-    />
   )
 }
 

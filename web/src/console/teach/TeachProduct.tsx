@@ -16,7 +16,7 @@ import {
   assignStation,
   fetchRenderedPart,
   removeAttempts,
-  type Lesson,
+  type TeachingParams,
   type StationKey,
 } from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
@@ -65,13 +65,13 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const camera = cameras.get(cameraLabel)
   const place = station ?? (camera && { line: camera.line, station: camera.station })
   /** Only `create` asks for a draft, so that the attempts before it leave none. */
-  const post = (lesson: Lesson, work: Work, chosen: Settings, noDraft = true) => {
+  const post = (params: TeachingParams, work: Work, chosen: Settings, noDraft = true) => {
     const { ignore, outline, align, wholeCrop, anyAngle, box } = chosen
     // The form cannot create a product before the engineer has accepted what is hidden.
     const newProduct = { ignore, outline, align, anyAngle, box, acceptHidden: !noDraft }
     return longCall('POST /v1/collections/{recipe}/teach', {
       path: { recipe: name },
-      body: { ...lesson, newProduct, wholeCrop, noDraft, by: operator },
+      body: { ...params, newProduct, wholeCrop, noDraft, by: operator },
       ...work,
     })
   }
@@ -133,7 +133,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const create = (tab: Tab) =>
     request.run(async (work) => {
       // With the same job, the node answers with the version whose result the form shows.
-      const { draft: id } = await post(answer!.lesson, work, settings, false)
+      const { draft: id } = await post(answer!.params, work, settings, false)
       await release(id)
       const problems = await tidyUp()
       setNextTab(tab)

@@ -7,7 +7,7 @@ import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { removeAttempts } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { removeItems } from './lessonImages.ts'
+import { removeItems } from './teachingImages.ts'
 import { forget, ownItems, unfinishedProducts } from './storage.ts'
 
 /** Offers to go on with each new product that this user has begun to teach in this browser. */

@@ -16,7 +16,7 @@ export interface Camera extends StationKey {
 export type ImageSource = File | string
 
 /** The part of a request that a form's samples and settings decide, for a product as for a tool. */
-export type Lesson = Pick<
+export type TeachingParams = Pick<
   TeachCollectionRequest,
   'items' | 'grade' | 'size' | 'ignoreColour' | 'cycleTime' | 'reviewShare' | 'dryRun' | 'job'
 >

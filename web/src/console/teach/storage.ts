@@ -1,6 +1,6 @@
 // Unfinished teachings in IndexedDB, so that they outlast a reload and a closed tab (ADR 0125).
 import type { ImageSource } from './api.ts'
-import type { Joined } from './lessonImages.ts'
+import type { Joined } from './teachingImages.ts'
 import { restoreSample, type Sample } from './samples.ts'
 import type { Job, Settings } from './useTeaching.ts'
 

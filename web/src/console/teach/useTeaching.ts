@@ -5,9 +5,9 @@ import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Box, Point, ScreenedImage, TeachCollectionResponse } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import type { Lesson } from './api.ts'
+import type { TeachingParams } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { joinSamples, removeItems, type Joined, type Target } from './lessonImages.ts'
+import { joinSamples, removeItems, type Joined, type Target } from './teachingImages.ts'
 import { isSameImage, sampleFromFile, type Label, type Sample } from './samples.ts'
 import * as storage from './storage.ts'
 
@@ -51,7 +51,7 @@ export const newJobID = () => crypto.getRandomValues(new Uint32Array(3)).join('-
 interface Answer extends TeachCollectionResponse {
   key: string
   /** The request, with which the same model version can be asked for again. */
-  lesson: Lesson
+  params: TeachingParams
   /** The id of the sample that each of the items is, if any. */
   ids: (number | undefined)[]
 }
@@ -65,15 +65,15 @@ interface Tour {
 
 const select = (samples: Sample[]) => samples.filter(({ label }) => label !== 'out')
 
-const lessonOf = (
+const paramsOf = (
   items: string[],
   { grade, cycleTime, reviewShare, ignoreColour }: Settings,
   { id, dryRun }: Job,
-): Lesson => ({
+): TeachingParams => ({
   items,
   job: id,
   dryRun,
-  ...(grade === 'fast' ? { size: 256 } : { grade }),
+  ...(grade === 'fast' ? { grade: 'standard', size: 256 } : { grade }),
   cycleTime: cycleTime ? `${Number(cycleTime)}s` : undefined,
   ignoreColour,
   reviewShare: Number(reviewShare) / 100,
@@ -103,7 +103,7 @@ interface Options {
   storedGood?: number
   /** What an added file shows. */
   facts?: Pick<Target, 'view' | 'reference'>
-  send(lesson: Lesson, work: Work, settings: Settings): Promise<TeachCollectionResponse>
+  send(params: TeachingParams, work: Work, settings: Settings): Promise<TeachCollectionResponse>
 }
 
 /**
@@ -142,8 +142,8 @@ export function useTeaching(options: Options) {
         const onStep = () => setJoined(structuredClone(now))
         const judgedBad = await joinSamples(target, selected, now, work, onStep)
         if (judgedBad.length > 0) throw new Error(text.judgedBad(judgedBad.join(', ')))
-        const lesson = lessonOf([...new Set(selected.map(({ id }) => now.items[id]))], chosen, next)
-        const got = await send(lesson, work, chosen)
+        const params = paramsOf([...new Set(selected.map(({ id }) => now.items[id]))], chosen, next)
+        const got = await send(params, work, chosen)
         const ids = got.items.map((item) => {
           const copies = selected.filter(({ id }) => now.items[id] === item)
           return (copies.find(({ label }) => label === 'bad') ?? copies.at(0))?.id
@@ -154,7 +154,7 @@ export function useTeaching(options: Options) {
           got.images.push({ ...secondCopy, name, defective: label === 'bad', image: ids.length })
           ids.push(id)
         }
-        setAnswer({ ...got, key: next.key, lesson, ids })
+        setAnswer({ ...got, key: next.key, params, ids })
         setTour(next.tour)
       } finally {
         setRunning(undefined)
@@ -163,7 +163,7 @@ export function useTeaching(options: Options) {
   const ask = (selected: Sample[], dryRun: boolean, next?: Tour, chosen = settings) => {
     const asked = keyOf(selected, chosen)
     // After a broken connection the node is still at work, so the same request joins that job.
-    const isRetry = job?.key === asked && job.dryRun === dryRun && answer?.lesson.job !== job.id
+    const isRetry = job?.key === asked && job.dryRun === dryRun && answer?.params.job !== job.id
     run({ id: isRetry ? job.id : newJobID(), key: asked, dryRun, tour: next }, selected, chosen)
   }
   const cancel = () => {

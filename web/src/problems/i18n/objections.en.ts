@@ -38,6 +38,10 @@ export const objections = {
     `Its model has learned ${count(p.count, 'image')} whose label was since withdrawn or contradicted. Teach the product again.`,
   GATE_LEARNED_TEST_IMAGES: (p: Params) =>
     `Its model has learned ${count(p.count, 'image')} that somebody has since reserved for testing. Teach the product again.`,
+  GATE_LEARNED_OUTLIERS: (p: Params) =>
+    `Its model has learned ${count(p.count, 'outlier')} as good, and nobody has confirmed that. If one shows an empty fixture or a bad part, such parts would pass. Teach with decisions again to see the images.`,
+  GATE_MISSES_HELD_OUT: (p: Params) =>
+    `Its model finds ${count(p.count, 'bad image')} only after learning the image, so it may miss similar defects that the active model finds.`,
   GATE_CLASS_IMAGES_GONE: (p: Params) =>
     `The classes of some parts are not checked, because their images are gone: ${p.parts}`,
   GATE_IMAGES_GONE: (p: Params) =>

@@ -28,6 +28,10 @@ export const objections: typeof en = {
     `其模型学习过的 ${p.count} 张图像的标签已被撤回或推翻。请重新示教该产品。`,
   GATE_LEARNED_TEST_IMAGES: (p) =>
     `其模型学习过的 ${p.count} 张图像现已保留用于测试。请重新示教该产品。`,
+  GATE_LEARNED_OUTLIERS: (p) =>
+    `其模型将 ${p.count} 张异常图像学为良品，且无人确认。如果其中有空治具或不良品，此类工件会被放行。请再次用复判结果示教，以查看这些图像。`,
+  GATE_MISSES_HELD_OUT: (p) =>
+    `其模型只有在学习之后才能检出 ${p.count} 张不良图像，因此可能漏检当前模型能检出的类似缺陷。`,
   GATE_CLASS_IMAGES_GONE: (p) => `部分工件的图像已不存在，因此未检查其类别：${p.parts}`,
   GATE_IMAGES_GONE: (p) => `有 ${p.count} 个已确认缺陷的图像已丢失，未作检查：${p.parts}`,
   GATE_IMAGES_EXCLUDED: (p) =>

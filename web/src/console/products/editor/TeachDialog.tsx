@@ -106,11 +106,11 @@ function Form({
     context: [taughtCrops, wantsCollection],
     storedGood: fromCollection ? collected : 0,
     facts: factsOf(recipe, shownKey),
-    async send(lesson, work) {
+    async send(params, work) {
       setCollectedBefore(collected)
       const body = {
-        ...lesson,
-        items: fromCollection ? [] : lesson.items,
+        ...params,
+        items: fromCollection ? [] : params.items,
         edited: toEdited(edit),
         tool,
         noDraft: true, // The editor saves the draft, together with the engineer's other changes.
@@ -130,7 +130,7 @@ function Form({
         change((now) => {
           const yaml = withShare(
             withRuleChanges(now.yaml, isNew ? [] : taught.changes),
-            lesson.reviewShare,
+            params.reviewShare,
           )
           return {
             ...withVersion(now, version, taughtCrops),

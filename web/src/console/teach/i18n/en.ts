@@ -65,7 +65,7 @@ export const en = {
   warned: (n: number) => `Images with warnings: ${n}. The product is not created yet.`,
   automatic: 'Automatic',
   cycleTime: 'Seconds from one part to the next',
-  cycleTimeHint: 'More time allows a more accurate model.',
+  cycleTimeHint: 'The first teaching takes the more accurate model if time allows.',
   ignoreColour: {
     label: 'Ignore colour',
     of: (tool: string) => `Ignore colour in ${tool}`,
@@ -111,12 +111,8 @@ export const en = {
     `A defect must stand out ${factor} times as much as with a single area, so faint defects may pass. ` +
     'Add images of bad parts, review more good parts, or use fewer areas.',
   missesMany: 'It misses more than a fifth. This helps, in this order:',
-  tried: 'Grades and sizes tried',
-  input: 'Input, px',
-  partTime: 'Time a part, ms',
-  auroc: 'AUROC, %',
-  taken: 'Chosen',
-  tooSlow: 'Too slow',
+  gradeAndSize: (grade: string, width: number, height: number) =>
+    `The model has the grade ${grade}, and sees images at ${width} × ${height} px.`,
   speed: (n: number) => `The model allows about ${n} parts a second on one core.`,
   boxes: (n: number) => `Boxes: ${n}.`,
   noDefectHead: 'The model does not use them yet. More bad parts may change that.',
@@ -130,7 +126,6 @@ export const en = {
     light: 'Light and optics: the defect must be plain to see in each missed image.',
     boxes: 'Boxes: draw a tight one around every defect.',
     parts: 'More parts: aim at 60 good and 30 bad ones, with every kind of defect.',
-    time: 'More time: with more seconds from one part to the next, finer models are tried.',
   },
   warning: {
     unusable: 'Cannot be used',
@@ -143,7 +138,7 @@ export const en = {
   arriving: 'Images are still arriving.',
   settings: 'Settings',
   advanced: 'Advanced',
-  advancedResult: 'Advanced: the models that were tried',
+  advancedResult: 'Advanced: grade, size and speed',
   quality: {
     noBadParts: '. Not yet tested with bad parts.',
     missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,
@@ -166,7 +161,7 @@ export const en = {
   showSmall: (n: number) => `Show small defects (${n})`,
   tooSmall:
     'Some marked defects shrink to less than three of the model’s pixels. ' +
-    'Take the images from closer, check a smaller area or a grid of areas, or allow more seconds for a part.',
+    'Take the images from closer, or check a smaller area or a grid of areas.',
   guessOnBackground:
     'This guess seems to lie on the background. Drag a box around the real defect.',
   defectIsThere: 'The defect is there',
@@ -228,7 +223,7 @@ export const en = {
   steps: {
     locate: 'Find the part',
     screen: 'Compare the images',
-    learn: (n: number) => `Teach and compare models (${n})`,
+    learn: 'Teach the model',
     finish: 'Finish the model',
     load: 'Load the model',
   },

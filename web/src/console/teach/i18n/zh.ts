@@ -56,7 +56,7 @@ export const zh: typeof en = {
   warned: (n) => `${n} 张图像有警告。产品尚未创建。`,
   automatic: '自动',
   cycleTime: '相邻两个工件的间隔（秒）',
-  cycleTimeHint: '时间越充裕，可用的模型越准确。',
+  cycleTimeHint: '首次示教时，如果时间足够，会使用更准确的模型。',
   ignoreColour: {
     label: '忽略颜色',
     of: (tool) => `${tool} 忽略颜色`,
@@ -99,12 +99,8 @@ export const zh: typeof en = {
     `缺陷的显著程度须达到单个部位时的 ${factor} 倍，轻微缺陷可能漏检。` +
     '请添加不良品图像、提高良品复判比例，或减少检查部位的数量。',
   missesMany: '漏检超过五分之一。请按以下顺序改进：',
-  tried: '已尝试的等级和尺寸',
-  input: '输入（像素）',
-  partTime: '每件用时（毫秒）',
-  auroc: 'AUROC（%）',
-  taken: '已选用',
-  tooSlow: '过慢',
+  gradeAndSize: (grade, width, height) =>
+    `模型等级为“${grade}”，输入尺寸为 ${width} × ${height} 像素。`,
   speed: (n) => `该模型在单个核心上每秒约可检测 ${n} 件。`,
   boxes: (n) => `缺陷框：${n} 个。`,
   noDefectHead: '模型尚未用到它们。增加不良品后可能见效。',
@@ -116,7 +112,6 @@ export const zh: typeof en = {
     light: '光源和镜头：每张漏检图像中的缺陷都必须清晰可见。',
     boxes: '缺陷框：紧贴每个缺陷画框。',
     parts: '更多工件：建议 60 件良品和 30 件不良品，并涵盖各类缺陷。',
-    time: '更多时间：工件间隔更长时，会尝试更精细的模型。',
   },
   warning: {
     unusable: '无法使用',
@@ -129,7 +124,7 @@ export const zh: typeof en = {
   arriving: '图像仍在传入。',
   settings: '设置',
   advanced: '高级',
-  advancedResult: '高级：已尝试的模型',
+  advancedResult: '高级：等级、尺寸和速度',
   quality: {
     noBadParts: '。尚未用不良品测试。',
     missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`,
@@ -150,7 +145,7 @@ export const zh: typeof en = {
   smallDefect: '缺陷对模型而言过小',
   showSmall: (n) => `查看过小的缺陷（${n}）`,
   tooSmall:
-    '部分已标注的缺陷缩小后不足模型的三个像素。请靠近拍摄、只检查较小的范围或将范围划分为网格，或为每个工件留出更多时间。',
+    '部分已标注的缺陷缩小后不足模型的三个像素。请靠近拍摄、只检查较小的范围，或将范围划分为网格。',
   guessOnBackground: '此推测框似乎位于背景上。请拖动框选真正的缺陷。',
   defectIsThere: '缺陷确在此处',
   backgroundVaries: '各图像的背景不一致。',
@@ -200,7 +195,7 @@ export const zh: typeof en = {
   steps: {
     locate: '查找工件',
     screen: '比较图像',
-    learn: (n) => `示教并比较模型（${n}）`,
+    learn: '示教模型',
     finish: '完成模型',
     load: '加载模型',
   },
