@@ -9,6 +9,22 @@ import (
 // UnsureAt is the score of the label "unsure" from which a taught classifier's answer is not clear.
 const UnsureAt = 0.5
 
+// MinLead is how far the score of a taught classifier's best class must be ahead of the second best for a clear answer.
+const MinLead = 0.25
+
+// UnsureReasons names the tests that can make a taught classifier unsure (ADR 0178). Their scores follow the score of
+// the label "unsure", which is their maximum. A classifier that Assay 0.4.0 has taught has no such scores.
+var UnsureReasons = []string{"close", "missing", "unfamiliar", "colour", "exposure"}
+
+// UnsureLabels returns the labels that follow a taught classifier's classes: "unsure", "unsure:close", and so on.
+func UnsureLabels() []string {
+	labels := []string{inspection.ClassUnsure}
+	for _, reason := range UnsureReasons {
+		labels = append(labels, inspection.ClassUnsure+":"+reason)
+	}
+	return labels
+}
+
 // Sorts reports whether the model is a taught classifier, which a recipe can only use through an inspection.ClassifierRules.
 func (m Manifest) Sorts() bool { return len(m.ClassNumbers) > 0 }
 
@@ -30,8 +46,10 @@ func (d *manifestParser) validateClassNumbers(m *Manifest) {
 		}
 	case out.Decoder != DecoderClassifier || out.IsTop1() || out.Binary || out.Activation != ActivationNone:
 		d.errorf(field, "needs the decoder classifier with a score for each label, and activation none: remove it")
-	case len(m.Labels) != n+1 || m.Labels[n] != inspection.ClassUnsure:
-		d.errorf(field, "%d numbers: want one for each label, except for a last label %q", n, inspection.ClassUnsure)
+	case len(m.Labels) <= n || m.Labels[n] != inspection.ClassUnsure:
+		d.errorf(field, "%d numbers: want one for each label before the label %q", n, inspection.ClassUnsure)
+	case len(m.Labels) > n+1 && !slices.Equal(m.Labels[n:], UnsureLabels()):
+		d.errorf("labels", "%q follow the classes: want %q", m.Labels[n:], UnsureLabels())
 	}
 	for i, number := range m.ClassNumbers {
 		if number < 1 || number > inspection.MaxClassNumber || slices.Contains(m.ClassNumbers[:i], number) {

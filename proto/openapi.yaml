@@ -11016,11 +11016,34 @@ components:
           items:
             $ref: '#/components/schemas/ClassPair'
           description: The pairs of classes that the model cannot tell apart reliably.
+        backgroundDiffers:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassPair'
+          description: The pairs of classes whose backgrounds differ, so that the border of the region alone tells them apart. The model may then judge the background instead of the part, however good the answers in `examples` are.
+        parts:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: How many different parts each class was taught from, in the order of `classes`. Images that have the same serial, or that are near duplicates, count as one part.
+        unseen:
+          type: array
+          items:
+            $ref: '#/components/schemas/RegionClasses'
+          description: The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings.
+        allClassesPass:
+          type: boolean
+          description: True if no class fails everywhere, so that none can stand for an image without a part.
       description: The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
       required:
         - classes
         - examples
         - confused
+        - backgroundDiffers
+        - parts
+        - unseen
+        - allClassesPass
     ClassRule:
       type: object
       properties:
@@ -16824,6 +16847,19 @@ components:
         - unit
         - polygon
         - tool
+    RegionClasses:
+      type: object
+      properties:
+        region:
+          type: string
+        classes:
+          type: array
+          items:
+            type: string
+      description: A region, and the names of some classes.
+      required:
+        - region
+        - classes
     RegionResult:
       type: object
       properties:

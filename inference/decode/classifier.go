@@ -39,6 +39,7 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	if n := len(d.numbers); n > 0 {
 		best := slices.Index(scores, slices.Max(scores[:n]))
 		answer.Sorted = inspection.SortAnswer{Number: d.numbers[best], Clear: scores[n] < models.UnsureAt}
+		scores = scores[:n+1] // The reasons for "unsure" are no candidates.
 	}
 	softmax := d.binary || d.isSoftmax(scores)
 	for class, s := range scores {

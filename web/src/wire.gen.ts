@@ -4601,6 +4601,14 @@ export interface components {
             examples: components["schemas"]["ClassExample"][];
             /** @description The pairs of classes that the model cannot tell apart reliably. */
             confused: components["schemas"]["ClassPair"][];
+            /** @description The pairs of classes whose backgrounds differ, so that the border of the region alone tells them apart. The model may then judge the background instead of the part, however good the answers in `examples` are. */
+            backgroundDiffers: components["schemas"]["ClassPair"][];
+            /** @description How many different parts each class was taught from, in the order of `classes`. Images that have the same serial, or that are near duplicates, count as one part. */
+            parts: number[];
+            /** @description The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings. */
+            unseen: components["schemas"]["RegionClasses"][];
+            /** @description True if no class fails everywhere, so that none can stand for an image without a part. */
+            allClassesPass: boolean;
         };
         /** @description Thresholds and severity for one class of a model. */
         ClassRule: {
@@ -7712,6 +7720,11 @@ export interface components {
             /** @description The name of the tool that checks this region. Empty if the region only includes or excludes an area. */
             tool: string;
         };
+        /** @description A region, and the names of some classes. */
+        RegionClasses: {
+            region: string;
+            classes: string[];
+        };
         /** @description What a tool found in one of its regions. */
         RegionResult: {
             name: string;
@@ -10391,6 +10404,7 @@ export type RedeliverRequest = components['schemas']['RedeliverRequest'];
 export type RedeliverResponse = components['schemas']['RedeliverResponse'];
 export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
+export type RegionClasses = components['schemas']['RegionClasses'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type RegionSketch = components['schemas']['RegionSketch'];
 export type Release = components['schemas']['Release'];

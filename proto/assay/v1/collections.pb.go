@@ -1716,9 +1716,20 @@ type ClassReport struct {
 	Classes  []string        `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty"`
 	Examples []*ClassExample `protobuf:"bytes,2,rep,name=examples,proto3" json:"examples,omitempty"`
 	// The pairs of classes that the model cannot tell apart reliably.
-	Confused      []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Confused []*ClassPair `protobuf:"bytes,3,rep,name=confused,proto3" json:"confused,omitempty"`
+	// The pairs of classes whose backgrounds differ, so that the border of the region alone tells them apart. The model
+	// may then judge the background instead of the part, however good the answers in `examples` are.
+	BackgroundDiffers []*ClassPair `protobuf:"bytes,4,rep,name=background_differs,json=backgroundDiffers,proto3" json:"background_differs,omitempty"`
+	// How many different parts each class was taught from, in the order of `classes`. Images that have the same serial,
+	// or that are near duplicates, count as one part.
+	Parts []int32 `protobuf:"varint,5,rep,packed,name=parts,proto3" json:"parts,omitempty"`
+	// The regions that have no example of a class that must fail there. The model may have learned to recognise such a
+	// region by its surroundings.
+	Unseen []*RegionClasses `protobuf:"bytes,6,rep,name=unseen,proto3" json:"unseen,omitempty"`
+	// True if no class fails everywhere, so that none can stand for an image without a part.
+	AllClassesPass bool `protobuf:"varint,7,opt,name=all_classes_pass,json=allClassesPass,proto3" json:"all_classes_pass,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClassReport) Reset() {
@@ -1772,6 +1783,87 @@ func (x *ClassReport) GetConfused() []*ClassPair {
 	return nil
 }
 
+func (x *ClassReport) GetBackgroundDiffers() []*ClassPair {
+	if x != nil {
+		return x.BackgroundDiffers
+	}
+	return nil
+}
+
+func (x *ClassReport) GetParts() []int32 {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *ClassReport) GetUnseen() []*RegionClasses {
+	if x != nil {
+		return x.Unseen
+	}
+	return nil
+}
+
+func (x *ClassReport) GetAllClassesPass() bool {
+	if x != nil {
+		return x.AllClassesPass
+	}
+	return false
+}
+
+// A region, and the names of some classes.
+type RegionClasses struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Classes       []string               `protobuf:"bytes,2,rep,name=classes,proto3" json:"classes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionClasses) Reset() {
+	*x = RegionClasses{}
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionClasses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionClasses) ProtoMessage() {}
+
+func (x *RegionClasses) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionClasses.ProtoReflect.Descriptor instead.
+func (*RegionClasses) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RegionClasses) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *RegionClasses) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
 // One region of an image from which a classifier was taught.
 type ClassExample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1788,7 +1880,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1800,7 +1892,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1813,7 +1905,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1855,7 +1947,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1867,7 +1959,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1880,7 +1972,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -1914,7 +2006,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1926,7 +2018,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1939,7 +2031,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -1998,7 +2090,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2102,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2115,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -2092,7 +2184,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2196,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2209,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -2163,7 +2255,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2267,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2280,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -2227,7 +2319,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2331,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2344,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
 }
 
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
@@ -2417,11 +2509,18 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"falseCalls\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x1b\n" +
 	"\tcall_rate\x18\x03 \x01(\x01R\bcallRate\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\x8c\x01\n" +
+	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\xc1\x02\n" +
 	"\vClassReport\x12\x18\n" +
 	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
 	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
-	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\"h\n" +
+	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\x12B\n" +
+	"\x12background_differs\x18\x04 \x03(\v2\x13.assay.v1.ClassPairR\x11backgroundDiffers\x12\x14\n" +
+	"\x05parts\x18\x05 \x03(\x05R\x05parts\x12/\n" +
+	"\x06unseen\x18\x06 \x03(\v2\x17.assay.v1.RegionClassesR\x06unseen\x12(\n" +
+	"\x10all_classes_pass\x18\a \x01(\bR\x0eallClassesPass\"A\n" +
+	"\rRegionClasses\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x18\n" +
+	"\aclasses\x18\x02 \x03(\tR\aclasses\"h\n" +
 	"\fClassExample\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
 	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
@@ -2492,7 +2591,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -2512,85 +2611,88 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TeachingComparison)(nil),         // 15: assay.v1.TeachingComparison
 	(*VersionScore)(nil),               // 16: assay.v1.VersionScore
 	(*ClassReport)(nil),                // 17: assay.v1.ClassReport
-	(*ClassExample)(nil),               // 18: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 19: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 20: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 21: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 22: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 23: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 24: assay.v1.CollectImagesResponse
-	nil,                                // 25: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 27: assay.v1.ModelRef
-	(*Problem)(nil),                    // 28: assay.v1.Problem
-	(ScoreSource)(0),                   // 29: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 30: assay.v1.TestItem
-	(Verdict)(0),                       // 31: assay.v1.Verdict
-	(*Box)(nil),                        // 32: assay.v1.Box
-	(*EditedRecipe)(nil),               // 33: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 34: google.protobuf.Duration
-	(*Point)(nil),                      // 35: assay.v1.Point
-	(*ScreenedImage)(nil),              // 36: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 37: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 38: assay.v1.RuleChange
-	(*GetScoresResponse)(nil),          // 39: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 40: assay.v1.TryImageResponse
+	(*RegionClasses)(nil),              // 18: assay.v1.RegionClasses
+	(*ClassExample)(nil),               // 19: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 20: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 21: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 22: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 23: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 24: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 25: assay.v1.CollectImagesResponse
+	nil,                                // 26: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 27: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 28: assay.v1.ModelRef
+	(*Problem)(nil),                    // 29: assay.v1.Problem
+	(ScoreSource)(0),                   // 30: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 31: assay.v1.TestItem
+	(Verdict)(0),                       // 32: assay.v1.Verdict
+	(*Box)(nil),                        // 33: assay.v1.Box
+	(*EditedRecipe)(nil),               // 34: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 35: google.protobuf.Duration
+	(*Point)(nil),                      // 36: assay.v1.Point
+	(*ScreenedImage)(nil),              // 37: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 38: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 39: assay.v1.RuleChange
+	(*GetScoresResponse)(nil),          // 40: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 41: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	26, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	27, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	27, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	28, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	25, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	28, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	26, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	29, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
 	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
-	29, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	30, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	30, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	31, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	31, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	29, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	28, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	32, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	32, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	30, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	29, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	33, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	33, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	34, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	34, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	32, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	32, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	35, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	27, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	36, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	37, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	38, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	28, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	35, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	33, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	33, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	36, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	28, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	37, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	38, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	39, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	29, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
 	17, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
 	15, // 29: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
 	16, // 30: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
 	16, // 31: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
-	18, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	19, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	22, // 34: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 35: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 36: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 37: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 38: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 39: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	20, // 40: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	23, // 41: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 42: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 43: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	39, // 44: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	40, // 45: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 46: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	21, // 47: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	24, // 48: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	42, // [42:49] is the sub-list for method output_type
-	35, // [35:42] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	19, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	20, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	20, // 34: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
+	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.RegionClasses
+	23, // 36: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 37: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 38: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 39: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 40: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 41: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	21, // 42: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	24, // 43: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 44: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 45: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	40, // 46: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	41, // 47: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 48: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	22, // 49: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	25, // 50: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	44, // [44:51] is the sub-list for method output_type
+	37, // [37:44] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2614,7 +2716,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
