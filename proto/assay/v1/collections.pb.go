@@ -1873,7 +1873,9 @@ type ClassExample struct {
 	// The name of the class that an engineer gave.
 	Label string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
 	// The name of the class that a model gave without having learned this part. It is empty if that model was unsure.
-	Answer        string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	Answer string `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	// If the example is one object of its image, the object's box in px of the image.
+	Object        *Box `protobuf:"bytes,23,opt,name=object,proto3,oneof" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1934,6 +1936,13 @@ func (x *ClassExample) GetAnswer() string {
 		return x.Answer
 	}
 	return ""
+}
+
+func (x *ClassExample) GetObject() *Box {
+	if x != nil {
+		return x.Object
+	}
+	return nil
 }
 
 // The names of two classes.
@@ -2520,12 +2529,14 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x10all_classes_pass\x18\a \x01(\bR\x0eallClassesPass\"A\n" +
 	"\rRegionClasses\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x18\n" +
-	"\aclasses\x18\x02 \x03(\tR\aclasses\"h\n" +
+	"\aclasses\x18\x02 \x03(\tR\aclasses\"\x9f\x01\n" +
 	"\fClassExample\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
 	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
-	"\x06answer\x18\x05 \x01(\tR\x06answer\"9\n" +
+	"\x06answer\x18\x05 \x01(\tR\x06answer\x12*\n" +
+	"\x06object\x18\x17 \x01(\v2\r.assay.v1.BoxH\x00R\x06object\x88\x01\x01B\t\n" +
+	"\a_object\"9\n" +
 	"\tClassPair\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\tR\x05first\x12\x16\n" +
 	"\x06second\x18\x02 \x01(\tR\x06second\"~\n" +
@@ -2673,26 +2684,27 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	20, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
 	20, // 34: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
 	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.RegionClasses
-	23, // 36: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 37: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 38: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 39: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 40: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 41: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	21, // 42: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	24, // 43: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 44: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 45: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	40, // 46: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	41, // 47: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 48: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	22, // 49: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	25, // 50: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	44, // [44:51] is the sub-list for method output_type
-	37, // [37:44] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	33, // 36: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	23, // 37: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	2,  // 38: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 39: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 40: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 41: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 42: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	21, // 43: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	24, // 44: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 45: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 46: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	40, // 47: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	41, // 48: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 49: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	22, // 50: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	25, // 51: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	45, // [45:52] is the sub-list for method output_type
+	38, // [38:45] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2710,6 +2722,7 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
