@@ -95,7 +95,8 @@ const wantInspected = `{
         "Description": "score 0.600, pixels (10, 20) to (30, 40), region U1",
         "RegionOfInterest": {"StartPointX": 1, "StartPointY": 2,
           "RegionSegments": [{"X": 3, "Y": 2}, {"X": 3, "Y": 4}, {"X": 1, "Y": 4}, {"X": 1, "Y": 2}]},
-        "Verification": "NotVerifiedYet"}]}]}]}}`
+        "Verification": "NotVerifiedYet"}],
+      "Measurements": []}]}]}}`
 
 func withDefects(serial string, n int) inspection.Entry {
 	e := entry(inspection.Frame{Serial: serial, View: "top"}, inspection.Review)

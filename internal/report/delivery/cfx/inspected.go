@@ -59,7 +59,10 @@ type step struct {
 	Verification        string    `json:"Verification"`
 	Comments            string    `json:"Comments,omitempty"`
 	Error               string    `json:"Error,omitempty"`
-	DefectsFound        []defect  `json:"DefectsFound,omitempty"`
+	// Both lists are written even if they are empty. If a key is missing, python-ipc-cfx 0.0.2 adds a defect to a
+	// failed inspection, and a failed measurement to a passed one.
+	DefectsFound []defect    `json:"DefectsFound"`
+	Measurements [0]struct{} `json:"Measurements"`
 }
 
 type defect struct {
@@ -101,6 +104,7 @@ func UnitsInspected(source string, run trace.Run, d interlock.Decision, results 
 	}
 	addStep := func(name, result, why string) {
 		u.Inspections = append(u.Inspections, step{
+			DefectsFound:     []defect{},
 			UniqueIdentifier: string(run.ID) + "/" + name,
 			InspectionName:   name,
 			Result:           result,
@@ -171,6 +175,7 @@ func frameStep(r inspection.Result) step {
 		Result:              testResult(r.Effective.Verdict),
 		Verification:        verification(r.Effective),
 		Comments:            r.Effective.Verdict.String(),
+		DefectsFound:        []defect{},
 	}
 	// Report measured values as text in Comments. CFX's numeric Measurements would need a "$type" property, which the
 	// Java implementation of CFX refuses.
