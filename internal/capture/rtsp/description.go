@@ -14,9 +14,6 @@ import (
 // repairDescription fixes a camera's response to the RTSP DESCRIBE request before gortsplib parses it. gortsplib would
 // reject the whole response for errors that do not affect the video.
 func repairDescription(response *base.Response, requested *base.URL) {
-	if response.Header == nil {
-		response.Header = base.Header{}
-	}
 	// We request only SDP, so ignore the content type that the camera states.
 	response.Header["Content-Type"] = base.HeaderValue{"application/sdp"}
 	if stated := response.Header["Content-Base"]; len(stated) > 0 {

@@ -35,6 +35,10 @@ const (
 type cameraQuirks struct {
 	sdp, contentBase string // In sdp and contentBase, the text HOST is replaced by the camera's address.
 	noContentType    bool
+	transport        string // transport is the Transport header in the response to SETUP, if it is not the usual one.
+	noTransport      bool
+	channel          int  // channel is the TCP channel of the video.
+	hangsUp          bool // hangsUp closes the connection after PLAY, instead of sending video.
 	// challenge contains the parameters for digest authentication, apart from realm and nonce. If it is empty, no login
 	// is required.
 	challenge string
@@ -103,7 +107,9 @@ func (h *cameraQuirks) respond(r *base.Request, host string) base.Response {
 		response.StatusCode = base.StatusNotFound
 	case r.Method == base.Setup:
 		set("Session", "1")
-		set("Transport", "RTP/AVP/TCP;unicast;interleaved=0-1")
+		if !h.noTransport {
+			set("Transport", cmp.Or(h.transport, "RTP/AVP/TCP;unicast;interleaved=0-1"))
+		}
 	}
 	return response
 }
@@ -123,19 +129,39 @@ func (h *cameraQuirks) serve(conn net.Conn, c clip) {
 		}
 	}
 	var sequence uint16
-	for n, tick := uint32(0), time.Tick(period); ; n++ {
+	for n, tick := uint32(0), time.Tick(period); !h.hangsUp; n++ {
 		for _, p := range c.frames[0] {
 			p = p.Clone()
 			p.SequenceNumber = sequence
 			p.Timestamp = n * ticks
 			sequence++
-			frame := base.InterleavedFrame{Payload: must(p.Marshal())}
+			frame := base.InterleavedFrame{Channel: h.channel, Payload: must(p.Marshal())}
 			if _, err := conn.Write(must(frame.Marshal())); err != nil {
 				return
 			}
 		}
 		<-tick
 	}
+}
+
+// open starts the camera and a source for it, and waits for the source's first attempt to connect.
+func (h *cameraQuirks) open(t *testing.T, c clip, transport string) *Source {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			h.serve(conn, c)
+		}
+	})
+	url := "rtsp://viewer:secret@" + listener.Addr().String() + "/live/main"
+	s := must(Open(Config{URL: url, Transport: transport, Timeout: testTimeout, IgnoreTimestamps: true}, nil))
+	t.Cleanup(func() {
+		s.Close()
+		listener.Close()
+		serving.Wait()
+	})
+	poll.UntilTrue(t, "the first attempt", func() bool { return s.LiveStats().State != camera.Connecting })
+	return s
 }
 
 func TestIntegrationVendorQuirksDoNotStopTheVideo(t *testing.T) {
@@ -160,25 +186,38 @@ func TestIntegrationVendorQuirksDoNotStopTheVideo(t *testing.T) {
 		"base of another host": {contentBase: "10.0.0.20/live/main/"},
 		"base without host":    {contentBase: "/live/main/"},
 		"relative base":        {contentBase: "main/"},
+		"no Transport":         {noTransport: true},
+		"TCP without channels": {transport: "RTP/AVP/TCP;unicast"},
+		"channels without TCP": {transport: "RTP/AVP;unicast;interleaved=2-3", channel: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			listener := must(net.Listen("tcp", "127.0.0.1:0"))
-			var serving sync.WaitGroup
-			defer serving.Wait()
-			defer listener.Close()
-			serving.Go(func() {
-				for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-					h.serve(conn, c)
-				}
-			})
-			url := "rtsp://viewer:secret@" + listener.Addr().String() + "/live/main"
-			s := must(Open(Config{URL: url, Timeout: testTimeout, IgnoreTimestamps: true}, nil))
-			defer s.Close()
-			poll.UntilTrue(t, "the first attempt", func() bool { return s.LiveStats().State != camera.Connecting })
+			s := h.open(t, c, "tcp")
 			if detail := s.LiveStats().Detail; detail != "" {
 				t.Fatal(detail)
 			}
 			readUntil(t, s, nil)
+		})
+	}
+}
+
+func TestAnotherTransportIsReportedWithItsRemedy(t *testing.T) {
+	const udp = "RTP/AVP;unicast;client_port=5000-5001;server_port=6970-6971"
+	for name, test := range map[string]struct {
+		camera    cameraQuirks
+		transport string
+		want      string
+	}{
+		"UDP for TCP": {cameraQuirks{transport: udp}, "tcp", `"` + udp + `": set transport: udp`},
+		"TCP for UDP": {cameraQuirks{}, "udp", `interleaved=0-1": set transport: tcp`},
+		"no header and no video": {
+			cameraQuirks{noTransport: true, hangsUp: true}, "tcp", "without a Transport header: set transport: udp",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := test.camera.open(t, clip{}, test.transport)
+			if detail := s.LiveStats().Detail; !strings.Contains(detail, test.want) {
+				t.Errorf("the source reports %q, want %q", detail, test.want)
+			}
 		})
 	}
 }

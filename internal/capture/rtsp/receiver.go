@@ -139,6 +139,13 @@ func (r *receiver) gap(at frameTime, why error) {
 	}
 }
 
+// hasReceived reports whether any video packet has arrived.
+func (r *receiver) hasReceived() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.lastPacket.IsZero()
+}
+
 // watch checks the stream's health every 100 ms. It returns an error when the connection must be closed or ctx ends.
 func (r *receiver) watch(ctx context.Context) error {
 	startedAt := time.Now()

@@ -40,6 +40,9 @@ type Source struct {
 	config  Config
 	queue   *camera.Queue
 	refused int // the number of consecutive failed logins
+	// unconfirmedTransport is set if the camera has not confirmed the transport that this session requested. It
+	// explains a session that fails before any video has arrived.
+	unconfirmedTransport error
 }
 
 // Open starts receiving. It succeeds even if the camera is absent or unusable; the source then keeps retrying, and
@@ -65,6 +68,7 @@ func (s *Source) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.unconfirmedTransport = nil
 	login := &digestLogin{user: target.User}
 	client := s.newClient(target, tlsConfig, login)
 	if err := client.Start(); err != nil {
@@ -91,7 +95,7 @@ func (s *Source) session(ctx context.Context) error {
 		return client.Setup(offer.BaseURL, media, 0, 0)
 	}
 	if err := login.retryIfStale(setup); err != nil {
-		return s.explain(err)
+		return cmp.Or(s.unconfirmedTransport, s.explain(err))
 	}
 	client.OnPacketRTP(media, codec, func(p *rtp.Packet) {
 		r.handlePacket(p, time.Now())
@@ -108,7 +112,11 @@ func (s *Source) session(ctx context.Context) error {
 	group.Go(func() error {
 		return inspection.CatchPanic(func() error { return r.watch(running) })
 	})
-	return group.Wait()
+	err = group.Wait()
+	if s.unconfirmedTransport != nil && !r.hasReceived() {
+		return s.unconfirmedTransport
+	}
+	return err
 }
 
 func (s *Source) newClient(target *base.URL, tlsConfig *tls.Config, login *digestLogin) *gortsplib.Client {
@@ -137,8 +145,17 @@ func (s *Source) newClient(target *base.URL, tlsConfig *tls.Config, login *diges
 		},
 		OnResponse: func(r *base.Response) {
 			login.observe(r)
-			if request != nil && request.Method == base.Describe && r.StatusCode == base.StatusOK {
+			if request == nil || r.StatusCode != base.StatusOK {
+				return
+			}
+			if r.Header == nil {
+				r.Header = base.Header{}
+			}
+			if request.Method == base.Describe {
 				repairDescription(r, request.URL)
+			}
+			if request.Method == base.Setup {
+				s.unconfirmedTransport = repairTransport(request, r)
 			}
 		},
 	}
