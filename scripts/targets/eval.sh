@@ -25,6 +25,12 @@ choice_taught() { # Accuracy and speed of taught models (ARGS="--sets labels few
   evaluate eval_taught.py "${arguments[@]}"
 }
 
+choice_scales() { # Whether a taught model would gain from two scales (ARGS="--draws 1")
+  make -s build
+  scripts/fine.sh build/eval-taught
+  evaluate eval_scales.py "${arguments[@]}"
+}
+
 choice_classes() { # Accuracy and speed of taught classifiers (ARGS="--sets jobs --draws 1")
   make -s build
   scripts/fine.sh build/eval-taught
