@@ -18,3 +18,4 @@ if [ "$ASSAY_ONNXRUNTIME_LIB" = "$ASSAY_ONNXRUNTIME_OWN" ] && ! cmp -s "$ASSAY_O
   install -m 0644 "$ASSAY_ONNXRUNTIME_OWN" "$library"
 fi
 echo "built $version:" bin/*
+scripts/outdated-libraries.sh

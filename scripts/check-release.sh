@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
 # Fails unless deploy/VERSION, the changelog, the database schemas, test/releases and the other version numbers agree.
+# It also demands the Go of deploy/GO_VERSION. go.mod allows older patch versions, so that they can still build and test.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 version=$(cat deploy/VERSION) status=0
 refuse() { echo "release: $*" >&2; status=1; }
 schema() { printf '%s\n' "internal/store/migrations/$1"/*.sql | sed -En '$s|.*/0*([0-9]+)_.*|\1|p'; }
+
+go_version=$(go env GOVERSION) minimum_go=$(cat deploy/GO_VERSION)
+printf '%s\n' "go$minimum_go" "$go_version" | sort --version-sort --check=quiet ||
+  refuse "this is $go_version, whose standard library has known vulnerabilities. Build a release with Go $minimum_go or later."
 
 notes=$(awk '/^## / { n++ } n == 1' CHANGELOG.md)
 [[ ${notes%%$'\n'*} =~ ^"## $version - "[0-9]{4}-[0-9]{2}-[0-9]{2}$ ]] ||

@@ -18,3 +18,8 @@ jobs:
     with:
       name: ${{ matrix.part }}
       command: make check-all PART=${{ matrix.part }} TEST_CACHE=off
+  audit:
+    uses: ./.github/workflows/run.yaml
+    with:
+      name: audit
+      command: make audit
