@@ -13119,20 +13119,14 @@ components:
     GetTeachingProgressResponse:
       type: object
       properties:
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that have been tried so far.
         done:
           type: integer
-          description: The number of completed steps for the current candidate.
+          description: The number of completed steps.
           format: int32
         total:
           type: integer
           format: int32
       required:
-        - candidates
         - done
         - total
     GetTestSetResponse:
@@ -15435,6 +15429,7 @@ components:
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
         - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
         - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
+        - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15456,6 +15451,7 @@ components:
         - OBJECTION_CAUSE_CHANGES_CLASSES
         - OBJECTION_CAUSE_OTHER_PREPROCESSING
         - OBJECTION_CAUSE_MISLABELLED
+        - OBJECTION_CAUSE_TEACHING_WARNING
       type: string
     Optics:
       type: object
@@ -19444,15 +19440,15 @@ components:
           description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them.
+          description: standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`.
         size:
           type: integer
-          description: The side of the model's input in px.
+          description: The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
           format: int32
         cycleTime:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
-          description: The time from one part to the next, within which the node chooses grade and size. The default is one second.
+          description: The time from one part to the next. A first version gets the grade fine if that needs at most half of this time. The default is one second.
           example: 1.5s
         reviewShare:
           type: number
@@ -19486,7 +19482,10 @@ components:
           description: 'Also teach from the operators'' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case.'
         acceptOutliers:
           type: boolean
-          description: Save the draft although the response has `outliers`.
+          description: Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a `job` is repeated to accept its outliers, the same model is stored again as the next version.
+        acceptEscapes:
+          type: boolean
+          description: Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
       description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
@@ -19515,7 +19514,7 @@ components:
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run. For a classifier, it has only the speed and `fallback`.
+          description: Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
           nullable: true
         notes:
           type: array
@@ -19561,41 +19560,6 @@ components:
         - rejectNotes
         - hiddenShare
         - outliers
-    TeachingCandidate:
-      type: object
-      properties:
-        grade:
-          type: string
-        width:
-          type: integer
-          description: The size of the model's input, in px.
-          format: int32
-        height:
-          type: integer
-          format: int32
-        partTime:
-          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
-          type: string
-          description: The time needed for all views and regions of one part.
-          example: 1.5s
-        tooSlow:
-          type: boolean
-          description: True if this model was not trained, because inspection would take more than half of the cycle time.
-        auroc:
-          type: number
-          description: The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-          format: double
-        chosen:
-          type: boolean
-      description: A combination of model type (grade) and input size that was considered for a new model.
-      required:
-        - grade
-        - width
-        - height
-        - partTime
-        - tooSlow
-        - auroc
-        - chosen
     TeachingComparison:
       type: object
       properties:
@@ -19617,7 +19581,7 @@ components:
           type: array
           items:
             type: string
-          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects.
+          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes.
         lost:
           type: array
           items:
@@ -19673,11 +19637,16 @@ components:
           type: integer
           description: The number of defects that are marked with a box in the training images.
           format: int32
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that were tried, in order.
+        grade:
+          type: string
+          description: 'The model''s grade: standard or fine.'
+        width:
+          type: integer
+          description: The size of the model's input, in px.
+          format: int32
+        height:
+          type: integer
+          format: int32
         partsPerSecond:
           type: number
           description: The model's throughput on one core of this node, excluding decoding and locating.
@@ -19685,6 +19654,11 @@ components:
         fallback:
           type: string
           description: 'Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty.'
+        fineCycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+          example: 1.5s
         budget:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
@@ -19744,7 +19718,9 @@ components:
         - goodParts
         - falseCalls
         - boxes
-        - candidates
+        - grade
+        - width
+        - height
         - partsPerSecond
         - fallback
         - budget

@@ -5710,11 +5710,9 @@ export interface components {
             pending: boolean;
         };
         GetTeachingProgressResponse: {
-            /** @description The model types and input sizes that have been tried so far. */
-            candidates: components["schemas"]["TeachingCandidate"][];
             /**
              * Format: int32
-             * @description The number of completed steps for the current candidate.
+             * @description The number of completed steps.
              */
             done: number;
             /** Format: int32 */
@@ -6932,9 +6930,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
          *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
          *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
+         *     - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -9184,15 +9183,15 @@ export interface components {
             newProduct?: components["schemas"]["NewProduct"];
             /** @description The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing. */
             tool?: string;
-            /** @description standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them. */
+            /** @description standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`. */
             grade?: string;
             /**
              * Format: int32
-             * @description The side of the model's input in px.
+             * @description The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
              */
             size?: number;
             /**
-             * @description The time from one part to the next, within which the node chooses grade and size. The default is one second.
+             * @description The time from one part to the next. A first version gets the grade fine if that needs at most half of this time. The default is one second.
              * @example 1.5s
              */
             cycleTime?: string;
@@ -9217,8 +9216,10 @@ export interface components {
             by?: string;
             /** @description Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case. */
             decisions?: boolean;
-            /** @description Save the draft although the response has `outliers`. */
+            /** @description Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a `job` is repeated to accept its outliers, the same model is stored again as the next version. */
             acceptOutliers?: boolean;
+            /** @description Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version. */
+            acceptEscapes?: boolean;
         };
         TeachCollectionResponse: {
             /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
@@ -9231,7 +9232,7 @@ export interface components {
             items: string[];
             /** @description The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier. */
             images: components["schemas"]["ScreenedImage"][];
-            /** @description Absent after a dry run. For a classifier, it has only the speed and `fallback`. */
+            /** @description Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
             /** @description What a person should know, such as the images that were left out. */
             notes: string[];
@@ -9251,30 +9252,6 @@ export interface components {
             /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
             outliers: string[];
         };
-        /** @description A combination of model type (grade) and input size that was considered for a new model. */
-        TeachingCandidate: {
-            grade: string;
-            /**
-             * Format: int32
-             * @description The size of the model's input, in px.
-             */
-            width: number;
-            /** Format: int32 */
-            height: number;
-            /**
-             * @description The time needed for all views and regions of one part.
-             * @example 1.5s
-             */
-            partTime: string;
-            /** @description True if this model was not trained, because inspection would take more than half of the cycle time. */
-            tooSlow: boolean;
-            /**
-             * Format: double
-             * @description The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-             */
-            auroc: number;
-            chosen: boolean;
-        };
         /** @description Compares a newly taught version, the candidate, with the active version of its model. */
         TeachingComparison: {
             activeVersion: string;
@@ -9290,7 +9267,7 @@ export interface components {
             newBad: number;
             active: components["schemas"]["VersionScore"];
             candidate: components["schemas"]["VersionScore"];
-            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects. */
+            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes. */
             missedHeldOut: string[];
             /** @description The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft. */
             lost: string[];
@@ -9339,8 +9316,15 @@ export interface components {
              * @description The number of defects that are marked with a box in the training images.
              */
             boxes: number;
-            /** @description The model types and input sizes that were tried, in order. */
-            candidates: components["schemas"]["TeachingCandidate"][];
+            /** @description The model's grade: standard or fine. */
+            grade: string;
+            /**
+             * Format: int32
+             * @description The size of the model's input, in px.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
             /**
              * Format: double
              * @description The model's throughput on one core of this node, excluding decoding and locating.
@@ -9348,6 +9332,11 @@ export interface components {
             partsPerSecond: number;
             /** @description Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty. */
             fallback: string;
+            /**
+             * @description The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+             * @example 1.5s
+             */
+            fineCycleTime?: string;
             /**
              * @description The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
              * @example 1.5s
@@ -10537,7 +10526,6 @@ export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
-export type TeachingCandidate = components['schemas']['TeachingCandidate'];
 export type TeachingComparison = components['schemas']['TeachingComparison'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];

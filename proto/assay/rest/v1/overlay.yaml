@@ -570,7 +570,6 @@ operations:
 
 # In a response, a field that holds a message or a time may be null, unless it is listed here.
 neverNull:
-  TeachingCandidate: [partTime]
   TeachingReport: [budget]
   TryImageResponse: [judgement, budget]
   CheckInterlockResponse: [checkedAt]
