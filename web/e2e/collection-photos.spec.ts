@@ -286,7 +286,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     expect(falseCalls).not.toEqual([])
     for (const it of await node.openResults()) await decide(node, it)
     await openTab(page, 'Images')
-    await teachWithDecisions(review)
+    const version = await teachWithDecisions(review)
     const learning = page.locator('.collection-teaching')
     await learning.getByText('About this comparison').click()
     const report = await learning.textContent()
@@ -295,7 +295,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
     expect.soft(report).toContain('reserved for testing')
     await look(review, 'learned', learning)
     await releaseDraft(review, 'Stamps are harmless')
-    await expect(page.locator('.thresholds')).toContainText('commutator, version 3', long)
+    await expect(page.locator('.thresholds')).toContainText(`commutator, version ${version}`, long)
     const learned = await mistakesIn(page, 'Test result')
     print(`after learning: ${JSON.stringify(learned)}`)
     expect.soft(learned.flagged).toBeLessThanOrEqual(dragged.flagged + 2)
@@ -309,7 +309,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
       page.getByRole('table', { name: 'Released versions' }).locator('tbody tr'),
     ).toHaveText([
       /^Version 4ActiveRollback.*commutator, version 2/,
-      /^Version 3.*Model.*commutator, version 3/,
+      new RegExp(`^Version 3.*Model.*commutator, version ${version}`),
       /^Version 2.*Model · Threshold.*commutator, version 2/,
       /^Version 1/,
     ])

@@ -85,7 +85,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await clearQueue(reviewer, listResults, (serial) => defective.map(serialOf).includes(serial))
   await reviewer.page.close()
 
-  await teachWithDecisions(engineer)
+  const version = await teachWithDecisions(engineer)
   // These were neither learned nor compared on.
   const newFalseCalls = await calledAmong(cells('train/good', 0, 2).slice(20))
   await engineer.screenshot('photos')
@@ -93,7 +93,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   expect((await calledAmong(newFalseCalls)).length).toBeLessThan(newFalseCalls.length)
   expect(await calledAmong(defective)).toEqual(defective)
 
-  const manifest = readFileSync(node.modelPath('cell@2', 'model.yaml'), 'utf8')
+  const manifest = readFileSync(node.modelPath(`cell@${version}`, 'model.yaml'), 'utf8')
   expect(manifest).toMatch(/by: eve.*operators: \[anna\]/s)
   expect(manifest.includes('grade fine')).toBe(Boolean(fineModelsDir))
 })

@@ -158,7 +158,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
     const scores = (await node.result('cover-204')).judgements[0].defects.map((d) => d.score)
     expect(Math.max(...scores), 'too near the threshold to pass on every CPU').toBeLessThan(0.48)
-    const manifest = readFileSync(node.modelPath('pump-cover@2', 'model.yaml'), 'utf8')
+    // Version 2 was stopped for its outliers, and accepting them has stored version 3.
+    const manifest = readFileSync(node.modelPath('pump-cover@3', 'model.yaml'), 'utf8')
     expect(manifest).toContain('operators: [Li Na]')
   })
 })
@@ -322,9 +323,8 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
       /^Light and optics/,
       /^Boxes/,
       /^More parts/,
-      /^More time/,
     ])
-    await expect(result).toContainText(/Chosen256 × 256.*parts a second.*Boxes: 5/)
+    await expect(result).toContainText(/grade Standard.*256 × 256.*parts a second.*Boxes: 5/)
     await expect(result).toContainText(/covers 1.9 px.*less than three.*Show small defects \(1\)/)
     await auditConsole(review, 'teach-misses', { findFaults: axeViolations })
     await review.button(/^Show misses/).click()

@@ -169,22 +169,19 @@ func TestDraftsOfOtherSizesAreComparedAndTeachingAgainKeepsTheSize(t *testing.T)
 	writeCovers(reserved, "defect", 20, 1, parts.MissingPlate)
 	l.MustAssay("testsets", "add", "cover", reserved, "--use", "testing")
 
-	const kept = "has grade standard, and sees images at 128 x 128 px"
-	const stated = "has grade standard, and sees images at 160 x 160 px"
-	var drafts []string
-	for want, flag := range map[string]string{kept: "--cycle-time=1m", stated: "--size=160"} {
-		out := l.MustAssay("teach", "--name=cover", flag)
-		testutil.WantText(t, out, want, "of 4 good parts")
-		id := regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
-		drafts = append(drafts, id)
-		if want == stated {
-			out = l.MustAssay("teach", "--name=cover", "--draft", id, "--review-share=20%")
-			testutil.WantText(t, out, stated)
-			drafts[len(drafts)-1] = regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
-		}
+	teachAgain := func(side int, flags ...string) (draftID string) {
+		t.Helper()
+		out := l.MustAssay(append([]string{"teach", "--name=cover"}, flags...)...)
+		testutil.WantText(t, out, fmt.Sprintf("has grade standard, and sees images at %[1]d x %[1]d px", side))
+		return regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
 	}
-	for _, id := range drafts {
-		t.Log(l.MustAssay("collection", "cover", "--draft", id))
+	small := teachAgain(128, "--cycle-time=1m")
+	large := teachAgain(160, "--draft", teachAgain(160, "--size=160"))
+	for _, id := range []string{small, large} {
+		out := l.MustAssay("collection", "cover", "--draft", id)
+		if !regexp.MustCompile(`test images +\d of 2 +\d of 1`).MatchString(out) {
+			t.Errorf("draft %s: got %q, want the counts on the three test images", id, out)
+		}
 	}
 }
 

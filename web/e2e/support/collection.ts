@@ -32,13 +32,18 @@ export async function teachAgain(review: ReviewPage): Promise<void> {
   await expectTested(review)
 }
 
-/** Teaches with the operators' decisions, accepts any outliers, and waits until the draft is tested. */
-export async function teachWithDecisions(review: ReviewPage): Promise<void> {
+/**
+ * Teaches with the operators' decisions, accepts any outliers, and waits until the draft is tested.
+ * Returns the version of the draft's model.
+ */
+export async function teachWithDecisions(review: ReviewPage): Promise<string> {
+  let version = ''
   const press = async (button: string | RegExp) => {
     const answered = review.page.waitForResponse('**/v1/collections/*/teach', long)
     await review.button(button).click()
     const response = await answered
     expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+    version = (await response.json()).model.version
   }
   await press(/^Teach with \d+ decisions?$/)
   const accept = review.button('These parts are good')
@@ -46,6 +51,7 @@ export async function teachWithDecisions(review: ReviewPage): Promise<void> {
   if (await accept.isVisible()) await press('These parts are good')
   await expect(review.page.getByText('Active version → draft')).toBeVisible()
   await expectTested(review)
+  return version
 }
 
 /** Releases the draft that the tab Images shows. */

@@ -137,7 +137,13 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
             fallback && <MissingBackbone teaching={teaching} />
           )}
           <Fold title={text.advancedResult}>
-            <p>{text.gradeAndSize(text.grades[report.grade], report.width, report.height)}</p>
+            <p>
+              {text.gradeAndSize(
+                text.grades[report.grade] ?? report.grade,
+                report.width,
+                report.height,
+              )}
+            </p>
             <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
             {badParts > 0 && (
               <p>
