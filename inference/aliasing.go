@@ -87,7 +87,7 @@ func (e *Engine) warnAliasing(l *loadedModel, size image.Point) {
 func (e *Engine) warnAliasingForRecipe(in *instance) {
 	if in.model == nil {
 		for _, g := range in.recipe.Regions {
-			if l := in.tools[g.Tool]; l != nil {
+			if l := in.tools[g.Tool]; l != nil && g.Each == nil {
 				e.warnAliasing(l, g.Rect().Size())
 			}
 		}

@@ -181,7 +181,7 @@ func checkTools(r *inspection.Recipe, sources []*models.Model, networks inspecti
 	if len(r.Tools) == 0 {
 		return CheckRecipe(r, sources[0])
 	}
-	var errs []error
+	errs := checkObjectModels(r, sources)
 	for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
 		t := r.Tools[name]
 		if t.Checker == nil {
@@ -208,7 +208,7 @@ func checkTool(r *inspection.Recipe, m *models.Model) error {
 	for _, g := range r.Regions {
 		size := g.Rect().Size()
 		for _, in := range m.Manifest.Inputs {
-			if g.Tool != "" && in.Resize == models.ResizeNone && (size.X != in.Width || size.Y != in.Height) {
+			if g.Tool != "" && g.Each == nil && in.Resize == models.ResizeNone && (size.X != in.Width || size.Y != in.Height) {
 				return fmt.Errorf("%w: region %s is %d x %d px, and model %s takes only %d x %d: give it that size",
 					inspection.ErrInvalid, g.Name, size.X, size.Y, m.Ref.Label(), in.Width, in.Height)
 			}

@@ -18,6 +18,8 @@ type cropView struct {
 	// part is the position and angle of the inspected part. It converts the recipe's coordinates to frame coordinates.
 	part  inspection.Pose
 	frame inspection.Size
+	// ofObject is true if the crop shows an object. `part` is then the object's pose, and has nothing to do with a template.
+	ofObject bool
 }
 
 // pose returns the transform from crop coordinates to frame coordinates.
@@ -36,8 +38,12 @@ func (v cropView) toFrame(candidates []inspection.Candidate, floor float64) (_ [
 	origin := inspection.Pose{X: float64(v.area.Min.X), Y: float64(v.area.Min.Y)}
 	for i := range candidates {
 		k := &candidates[i]
-		if v.part != (inspection.Pose{}) {
+		switch {
+		case v.part == (inspection.Pose{}):
+		case !v.ofObject:
 			k.TemplateBox = new(origin.BoxToFrame(k.Box))
+		case k.Polygon == nil: // The rotated box keeps the defect's true size.
+			k.Polygon = k.Box.Polygon()
 		}
 		k.Box = v.clip(pose.BoxToFrame(k.Box))
 		if k.Polygon != nil {

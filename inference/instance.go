@@ -34,6 +34,7 @@ type instance struct {
 	references map[string]*reference
 	// usesReference is true if the recipe needs a template image to judge a frame.
 	usesReference bool
+	objectLoads *objectLoads
 
 	pins int // pins counts the Prepare calls that have not yet been matched by a Release.
 	jobs int // frames in flight

@@ -91,6 +91,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 		ref:           ref,
 		pins:          1,
 		templateUsers: new(1),
+		objectLoads: &objectLoads{},
 	}
 	if err := e.loadInstance(ctx, in, sources); err != nil {
 		e.freeInstance(in)
@@ -184,6 +185,7 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 		in.recipe = r
 		in.pins = 1
 		in.jobs = 0
+		in.objectLoads = &objectLoads{}
 		*in.templateUsers++
 		for _, l := range in.models {
 			l.refs++

@@ -122,7 +122,7 @@ func (f *toolFrame) restore() error {
 // Otherwise ok is false.
 func (t *regionTask) keptInput() (_ reduced.Patch, ok bool) {
 	from := t.frame.reduction.from
-	if from == nil || t.model == nil || !t.model.seesOnlyInput() {
+	if from == nil || t.model == nil || t.object != nil || !t.model.seesOnlyInput() {
 		return reduced.Patch{}, false
 	}
 	patch, err := from.Input(t.area, t.model.specs[0].ResizeKey(), t.isPainted())
@@ -131,10 +131,12 @@ func (t *regionTask) keptInput() (_ reduced.Patch, ok bool) {
 
 // keepInput saves the image that the model saw in t.input, so that it can be stored instead of the full-resolution
 // region. It does nothing if that would not save space, unless the image is painted and so cannot be made again from
-// the region. Call it after the input tensor has been filled.
+// the region. An object is always stored at full resolution, because it has no place in the template.
+// Call keepInput after the input tensor has been filled.
 func (t *regionTask) keepInput(w *imaging.Worker) {
 	spec := t.model.specs[0]
-	if t.frame.reduction.room > 0 && t.model.seesOnlyInput() && (spec.Width*spec.Height < t.bytes() || t.isPainted()) {
+	isWorthKeeping := spec.Width*spec.Height < t.bytes() || t.isPainted()
+	if t.frame.reduction.room > 0 && t.object == nil && t.model.seesOnlyInput() && isWorthKeeping {
 		t.input = new(w.LastInput(spec, t.area, t.place))
 		t.input.Painted = t.isPainted()
 	}
@@ -143,7 +145,7 @@ func (t *regionTask) keepInput(w *imaging.Worker) {
 // windows returns the rectangles of the frame to store at full resolution, so that this region can be inspected again
 // later.
 func (t *regionTask) windows(of *reduced.Frame) []image.Rectangle {
-	if t.input != nil && !t.readsPixels {
+	if t.object != nil || t.input != nil && !t.readsPixels {
 		return t.beyond
 	}
 	return append(slices.Clip(t.beyond), of.WindowOf(t.area))

@@ -104,7 +104,7 @@ func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key strin
 	ref.crops = map[string][]*imaging.Template{}
 	for _, g := range r.Regions {
 		switch {
-		case g.Tool == "":
+		case g.Tool == "" || g.Each != nil:
 		case (g.View == key || len(r.Reference.Templates) == 1) && ref.paintsOver(in, g):
 			err = fmt.Errorf("%w: region %s lies beside the part, where the background is painted over and no "+
 				"defect is found: move it, or set reference.paint_background to false", inspection.ErrInvalid, g.Name)

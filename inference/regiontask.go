@@ -99,6 +99,7 @@ type regionTask struct {
 	region inspection.Region
 	area   image.Rectangle
 	model  *loadedModel // nil if the tool has no model
+	object *objectCrop // nil if the region has a fixed place
 
 	place    inspection.Placement // place records how the crop was fitted into the model's first input.
 	lighting string
@@ -135,6 +136,9 @@ func (t *regionTask) view() cropView {
 		return cropView{}
 	}
 	size := inspection.Size{Width: t.frame.facts.Width, Height: t.frame.facts.Height}
+	if t.object != nil {
+		return cropView{area: t.area, part: t.object.pose, frame: size, ofObject: true}
+	}
 	return cropView{area: t.area, part: t.frame.pose, frame: size}
 }
 
@@ -184,6 +188,8 @@ func (c *regionCrop) cut() (err error) {
 	t := c.task
 	f := t.frame
 	switch locator := f.reference.locator; {
+	case t.object != nil:
+		err = locate.CutObject(c.worker.crop, f.pixels, t.region.Each, t.object.set.objects, t.object.index)
 	case t.model == nil || locator == nil:
 		err = f.reference.cut(c.worker.crop, f.pixels, f.pose, t.area)
 	case !t.isPainted():

@@ -10,9 +10,14 @@ func (e *Engine) observeScore(job *inspection.Job, o *inspection.Observation, ru
 	}
 	score, scored := highestScore(job.Recipe.Tool(""), o.Candidates)
 	for _, region := range ruling.Regions {
-		if s, ok := highestScore(job.Recipe.Tool(region.Tool), o.Regions[region.Name].Candidates); ok {
+		output := o.Regions[region.Name]
+		if s, ok := highestScore(job.Recipe.Tool(region.Tool), output.Candidates); ok {
 			score = max(score, s)
 			scored = true
+		}
+		for _, object := range output.OfObjects {
+			s, _ := highestScore(job.Recipe.Tool(region.Tool), object.Candidates)
+			score = max(score, s)
 		}
 	}
 	if !scored {

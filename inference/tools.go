@@ -35,8 +35,10 @@ type toolFrame struct {
 	// refs is the frame's reference count. The caller and each unfinished task own one reference.
 	refs atomic.Int64
 
+	// regions and groups start with the regions that have a fixed place. The objects follow once they have been found.
 	regions []*regionTask
 	groups  []*toolGroup
+	objectSets []*objectSet
 
 	facts inspection.ImageFacts
 	// pose is the part's position and angle. It converts the recipe's coordinates to frame coordinates.
@@ -56,12 +58,22 @@ type toolGroup struct {
 	dispatcher *dispatcher
 }
 
-// planTools creates a task for each region that the recipe inspects in this frame. It returns the tasks twice: as a
-// flat list, and grouped by model or tool.
-func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups []*toolGroup) {
-	for _, g := range in.recipe.ToolRegions(frame.Source.View) {
-		t := &regionTask{region: g, area: g.Rect(), model: in.tools[g.Tool]}
-		regions = append(regions, t)
+// planTools creates a task for each region of the view that has a fixed place, and an empty objectSet for each other.
+func planTools(in *instance, view string) (regions []*regionTask, sets []*objectSet) {
+	for _, g := range in.recipe.ToolRegions(view) {
+		if g.Each != nil {
+			sets = append(sets, &objectSet{region: g})
+		} else {
+			regions = append(regions, &regionTask{region: g, area: g.Rect(), model: in.tools[g.Tool]})
+		}
+	}
+	return regions, sets
+}
+
+// groupTasks groups a frame's tasks by model or tool.
+func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
+	for _, t := range tasks {
+		g := &t.region
 		at := slices.IndexFunc(groups, func(other *toolGroup) bool {
 			return other.model == t.model && (t.model != nil || other.opts.Source.Tool == g.Tool)
 		})
@@ -81,7 +93,7 @@ func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups [
 			g.opts.Bytes += t.bytes() / len(g.regions)
 		}
 	}
-	return regions, groups
+	return groups
 }
 
 // reservation returns a request for the scheduler to reserve time for n of the group's regions.
@@ -99,8 +111,8 @@ func (g *toolGroup) reservation(n int) schedule.Reservation[Session] {
 // for each group of regions. The result is zero until every model in the recipe has been timed.
 func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Forecast {
 	total := e.batcher.Forecast(stagingSession{}, opts, schedule.Reservation[Session]{})
-	_, groups := planTools(in, opts)
-	for _, g := range groups {
+	regions, sets := planTools(in, opts.Source.View)
+	for _, g := range append(groupTasks(regions, opts), groupTasks(in.expectedObjects(sets), opts)...) {
 		var f inspection.Forecast
 		if following := g.reservation(g.opts.Following); g.model == nil {
 			f = e.batcher.Forecast(stagingSession{}, g.opts, following)
@@ -134,8 +146,9 @@ func (e *Engine) inspectTools(
 		f.trial = job.Trial
 	}
 	f.optics = job.Frame.Optics()
-	f.regions, f.groups = planTools(in, f.opts)
-	endReservations := f.reserve()
+	f.regions, f.objectSets = planTools(in, f.opts.Source.View)
+	f.groups = groupTasks(f.regions, f.opts)
+	endReservations := reserveGroups(f.groups)
 	defer endReservations()
 	if err := e.tileSlots.acquire(ctx, f.opts, f.latestAdmission); err != nil {
 		e.metrics.countRejection(job.Priority, err)
@@ -154,7 +167,10 @@ func (e *Engine) inspectTools(
 		return inspection.Judgement{}, err
 	}
 	if f.notLocated == nil {
-		f.runGroups(ctx)
+		f.runGroups(ctx, f.groups)
+		if len(f.objectSets) > 0 && ctx.Err() == nil {
+			f.runObjects(ctx)
+		}
 	}
 	// After a cancellation, return without reading the results, because workers may still be writing them.
 	if err := ctx.Err(); err != nil {
@@ -170,11 +186,11 @@ func (e *Engine) inspectTools(
 	return j, err
 }
 
-// reserve chooses a device for each model, and reserves time on that device for the model's regions. The returned
+// reserveGroups chooses a device for each model, and reserves time on that device for the model's regions. The returned
 // function cancels the reservations.
-func (f *toolFrame) reserve() (release func()) {
+func reserveGroups(groups []*toolGroup) (release func()) {
 	var releases []func()
-	for _, g := range f.groups {
+	for _, g := range groups {
 		if g.model != nil {
 			g.dispatcher = g.model.newDispatcher(g.opts, g.reservation(g.opts.Following))
 			g.opts.Reservation, release = g.dispatcher.reserve(g.reservation(len(g.regions)))
@@ -209,9 +225,9 @@ func (f *toolFrame) latestAdmission() (time.Time, bool) {
 
 // runGroups runs the tools on all regions that may be visible in the frame, and sets err on each region that did not
 // finish.
-func (f *toolFrame) runGroups(ctx context.Context) {
+func (f *toolFrame) runGroups(ctx context.Context, groups []*toolGroup) {
 	var wg sync.WaitGroup
-	for _, g := range f.groups {
+	for _, g := range groups {
 		visible := slices.DeleteFunc(slices.Clone(g.regions), func(t *regionTask) bool { return !f.mayShow(t.area) })
 		wg.Go(func() {
 			if err := inspection.CatchPanic(func() error { return f.runGroup(ctx, g, visible) }); err != nil {
@@ -299,6 +315,9 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 		timings.ComputeInput += t.timings.ComputeInput
 		timings.ComputeOutput += t.timings.ComputeOutput
 	}
+	for _, set := range f.objectSets {
+		o.Regions[set.region.Name] = set.observation()
+	}
 	timings.ComputeInfer = f.inferenceTime()
 	ruling := job.Recipe.Judge(o)
 	if unfinished != nil && ruling.Verdict != inspection.Fail {
@@ -326,7 +345,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	j.Device = f.device()
 	j.Reduced = f.reduce(ruling.Verdict)
 	if f.trial != nil {
-		f.fillTrial(ruling.Refusals)
+		f.fillTrial(o, ruling.Refusals)
 	}
 	return j, nil
 }
@@ -343,17 +362,29 @@ func (f *toolFrame) inferenceTime() (sum time.Duration) {
 }
 
 // heatmap combines the regions' anomaly maps into one map for the frame. Scores from different models are not
-// comparable, so it uses only one tool: the one whose region had the worst result.
+// comparable, so it uses only one tool: the one whose region or object had the worst result.
 //
 // If that region did not pass, the map omits the regions that passed, to show the defects in more detail.
-func (f *toolFrame) heatmap(results []inspection.RegionResult) *decode.Map {
-	mapOf := func(g inspection.RegionResult) cropMap {
-		t := f.regions[slices.IndexFunc(f.regions, func(t *regionTask) bool { return t.region.Name == g.Name })]
-		return cropMap{t.answer.Heatmap, t.view()}
+func (f *toolFrame) heatmap(regions []inspection.RegionResult) *decode.Map {
+	type mapped struct {
+		inspection.RegionResult
+		scores cropMap
 	}
-	results = slices.DeleteFunc(slices.Clone(results), func(g inspection.RegionResult) bool {
-		return mapOf(g).Map == nil
-	})
+	var results []mapped
+	add := func(g inspection.RegionResult, t *regionTask) {
+		if t != nil && t.answer.Heatmap != nil {
+			results = append(results, mapped{g, cropMap{t.answer.Heatmap, t.view()}})
+		}
+	}
+	for _, g := range regions {
+		at := slices.IndexFunc(f.objectSets, func(set *objectSet) bool { return set.region.Name == g.Name })
+		if at < 0 {
+			add(g, f.regions[slices.IndexFunc(f.regions, func(t *regionTask) bool { return t.region.Name == g.Name })])
+		}
+		for _, o := range g.Objects {
+			add(g.OfObject(o.Number), f.objectSets[at].taskOf(o.Number))
+		}
+	}
 	if len(results) == 0 {
 		return nil
 	}
@@ -366,7 +397,7 @@ func (f *toolFrame) heatmap(results []inspection.RegionResult) *decode.Map {
 	var shown []cropMap
 	for _, g := range results {
 		if g.Tool == worst.Tool && (g.Verdict != inspection.Pass || worst.Verdict == inspection.Pass) {
-			shown = append(shown, mapOf(g))
+			shown = append(shown, g.scores)
 		}
 	}
 	return composeMaps(shown)

@@ -21,9 +21,17 @@ func (c *regionCrop) saveLuma() {
 
 // fillTrial records each tool's input and output in f.trial, for a user who is trying out a recipe. The argument
 // `refusals` maps each region that could not be judged to the reason.
-func (f *toolFrame) fillTrial(refusals map[string]string) {
+func (f *toolFrame) fillTrial(o inspection.Observation, refusals map[string]string) {
+	f.trial.Observation = o
+	for _, set := range f.objectSets {
+		crop := &inspection.SavedCrop{Of: set.region}
+		f.trial.Regions = append(f.trial.Regions, inspection.TriedRegion{Crop: crop, Refusal: refusals[set.region.Name]})
+	}
 	var shared []byte
 	for _, t := range f.regions {
+		if t.object != nil {
+			continue
+		}
 		crop := &inspection.SavedCrop{
 			Of:           t.region,
 			Luma:         t.luma,

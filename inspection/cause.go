@@ -20,6 +20,8 @@ const (
 	CauseNotLocated    ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame
 	CauseWrongShape    ProblemCode = "WRONG_SHAPE"     // guard
 	CauseRegionOutside ProblemCode = "REGION_OUTSIDE"
+	CauseTooManyObjects ProblemCode = "TOO_MANY_OBJECTS" // value, limit
+	CauseBlankImage ProblemCode = "BLANK_IMAGE"
 	// CauseCheckRefused stands for a tool's refusal that has no code of its own.
 	CauseCheckRefused ProblemCode = "CHECK_REFUSED"
 )

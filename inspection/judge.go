@@ -40,6 +40,8 @@ import (
 //	a shift leaves an include region partly unseen       UNDETERMINED  ALIGNMENT
 //	a tool gave no result, or a NaN value                UNDETERMINED  MODEL_OUTPUT
 //	a tool cannot judge its region                       UNDETERMINED  IMAGE_LIMITS
+//	too many objects, or none in a black or white image  UNDETERMINED  IMAGE_LIMITS
+//	an object reaches the border, and is not ignored     REVIEW        DEFECT
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class
@@ -143,6 +145,9 @@ type evaluation struct {
 	values  []Value
 	edges   []Edge
 	warning string
+
+	object  *ObjectResult  // object is the object being judged, or nil. Only its number and its finder's answer are set.
+	objects []ObjectResult // objects contains the results so far, if the region being judged has an ObjectRule.
 }
 
 // checkImageFacts checks the image against the recipe's limits. The comparisons are negated so that a NaN limit fails
@@ -433,6 +438,7 @@ func compareDefects(a, b Defect) int {
 		cmp.Compare(a.Box.Y1, b.Box.Y1), cmp.Compare(a.Box.X1, b.Box.X1),
 		cmp.Compare(a.Box.Y2, b.Box.Y2), cmp.Compare(a.Box.X2, b.Box.X2),
 		cmp.Compare(a.Region, b.Region),
+		cmp.Compare(a.Object, b.Object),
 		cmp.Compare(a.ValueName(), b.ValueName()),
 	)
 }

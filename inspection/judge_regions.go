@@ -28,6 +28,9 @@ func (c *evaluation) newDefect(k Candidate) Defect {
 		d.Region = g.Name
 		d.Unit = cmp.Or(g.Unit, d.Unit)
 	}
+	if c.object != nil {
+		d.Object = c.object.Number
+	}
 	if c.scale > 0 && finite(c.scale) {
 		s := c.scale
 		d.BoxMM = &Box{

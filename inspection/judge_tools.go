@@ -29,16 +29,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 	var counted []Defect // Collect the defects of all regions, because max_count applies to a tool's total.
 	for i := range regions {
 		g := &regions[i]
-		part := &evaluation{
-			recipe:        c.recipe,
-			tool:          c.recipe.Tools[g.Tool],
-			region:        g,
-			view:          c.view,
-			facts:         c.facts,
-			scale:         c.scale,
-			geometryValid: c.geometryValid,
-			codes:         c.codes,
-		}
+		part := c.forRegion(g)
 		output := o.Regions[g.Name]
 		output.PxPerMM = c.scale
 		output.Marking = c.recipe.markingOf(g.Name, o.Marking)
@@ -53,16 +44,12 @@ func (c *evaluation) evaluateTools(o Observation) {
 			part.refuseByLocator(CauseNotLocated, output.NotLocated)
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
+		case g.Each != nil && slices.Contains(refused, g.Each.Of):
+			part.refuse(firstRefusal(c.refusals).reason, "its objects are unknown, because %s was not judged", g.Each.Of)
+		case g.Each != nil:
+			counted = append(counted, part.evaluateObjects(output, o.Regions[g.Each.Of])...)
 		default:
-			result := part.tool.judge(*g, output, o.Stated)
-			if scored := result.Scored; scored != nil {
-				part.checkInput(scored.InputMismatch)
-				part.evaluateCandidates(*scored)
-				counted = append(counted, part.called...)
-				part.completeOutput(*scored)
-			}
-			part.discardIfUnusable(result, imageIsSound)
-			part.evaluateResult(result, o.Stated)
+			counted = append(counted, part.evaluateOutput(output, o.Stated, imageIsSound)...)
 		}
 		c.merge(part)
 		if len(part.refusals) > 0 {
@@ -79,6 +66,35 @@ func (c *evaluation) evaluateTools(o Observation) {
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)
 	c.putNamedFaultsFirst(regions)
+}
+
+// forRegion returns an empty evaluation for one region of the same frame.
+func (c *evaluation) forRegion(g *Region) *evaluation {
+	return &evaluation{
+		recipe:        c.recipe,
+		tool:          c.recipe.Tools[g.Tool],
+		region:        g,
+		view:          c.view,
+		facts:         c.facts,
+		scale:         c.scale,
+		geometryValid: c.geometryValid,
+		codes:         c.codes,
+	}
+}
+
+// evaluateOutput judges the output of the tool for c's region or object. It returns the defects that count towards
+// max_count.
+func (c *evaluation) evaluateOutput(output Observation, stated Identity, imageIsSound bool) (counted []Defect) {
+	result := c.tool.judge(*c.region, output, stated)
+	if scored := result.Scored; scored != nil {
+		c.checkInput(scored.InputMismatch)
+		c.evaluateCandidates(*scored)
+		counted = slices.Clone(c.called)
+		c.completeOutput(*scored)
+	}
+	c.discardIfUnusable(result, imageIsSound)
+	c.evaluateResult(result, stated)
+	return counted
 }
 
 // discardIfUnusable applies ToolResult.NeedsUsableImage to the region that c evaluates.
@@ -116,11 +132,17 @@ func (c *evaluation) merge(part *evaluation) {
 func commonLighting(r *Recipe, regions []Region, outputs map[string]Observation) (note string) {
 	majority := 0
 	for _, g := range regions {
-		if lighting := outputs[g.Name].Lighting; lighting != "" {
-			note = cmp.Or(note, lighting)
-			majority++
-		} else if r.Tools[g.Tool].Model.Name != "" {
-			majority--
+		crops := []Observation{outputs[g.Name]}
+		if g.Each != nil {
+			crops = outputs[g.Name].OfObjects
+		}
+		for _, crop := range crops {
+			if crop.Lighting != "" {
+				note = cmp.Or(note, crop.Lighting)
+				majority++
+			} else if r.Tools[g.Tool].Model.Name != "" {
+				majority--
+			}
 		}
 	}
 	if majority <= 0 {
@@ -142,6 +164,7 @@ func (c *evaluation) regionResult() RegionResult {
 		Edges:   c.edges,
 		Warning: c.warning,
 		Cause:   c.cause(),
+		Objects: c.objects,
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -155,8 +178,12 @@ func (c *evaluation) regionResult() RegionResult {
 	return out
 }
 
-// regionBox returns the bounding box of c.region in frame pixels. If c.region is nil, it returns the whole image.
+// regionBox returns the bounding box of c.object or else of c.region, in frame pixels. If both are nil, it returns the
+// whole image.
 func (c *evaluation) regionBox() Box {
+	if c.object != nil {
+		return c.object.Box
+	}
 	if c.facts == nil {
 		return Box{}
 	}
@@ -303,6 +330,9 @@ func (c *evaluation) regionDefect(class string) Defect {
 	k := Candidate{Class: class, Score: 1, Box: c.regionBox()}
 	if c.region != nil && c.recipe.Reference.Align != AlignNone {
 		k.TemplateBox = new(c.region.Box())
+		if c.object != nil {
+			k.TemplateBox = new(c.facts.toTemplate(k.Box))
+		}
 	}
 	d := c.newDefect(k)
 	d.Called = true

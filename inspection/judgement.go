@@ -217,6 +217,8 @@ type Defect struct {
 	// Value is the out-of-limits measurement of a ClassBelowLimit or ClassAboveLimit defect. Box then shows where it
 	// was measured.
 	Value *Value `json:"value,omitempty"`
+	// Object is the ObjectResult.Number of the object of Region that has the defect, or 0 if there is no such object.
+	Object int `json:"object,omitempty"`
 }
 
 // ImageFacts contains measurements of a decoded image:
@@ -284,6 +286,11 @@ type Observation struct {
 	// Regions contains what the tool of each region observed, keyed by region name. A nested Observation uses only
 	// Output and the fields that a model fills in, such as Candidates and Heatmap.
 	Regions map[string]Observation
+	// Objects is the result of Recipe.ObjectsOf for a region with an ObjectRule. OfObjects has the same length, and
+	// contains the model's output for each of these objects.
+	Objects   []Object
+	OfObjects []Observation
+
 	Output  any      // the output of Checker.Run for one region
 	Stated  Identity // Stated contains the serial number and lot that were sent with the frame.
 	PxPerMM float64  // PxPerMM is the recipe's scale for this view. It is provided for Checker.Judge.

@@ -164,7 +164,8 @@ func (s Search) equal(other Search) bool {
 // name is empty for a recipe without tools. A model that checks whether a component is present is no surface model, and
 // sees the original pixels, because the component may lie beside the silhouette.
 func (r *Recipe) PaintsFor(tool string) bool {
-	if !r.Reference.PaintBackground {
+	checksObjects := func(g Region) bool { return g.Each != nil && g.Tool == tool }
+	if !r.Reference.PaintBackground || slices.ContainsFunc(r.Regions, checksObjects) {
 		return false
 	}
 	t := r.Tool(tool)

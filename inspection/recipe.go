@@ -253,6 +253,9 @@ type Region struct {
 	Tool string
 	// Demand names the only class of the tool's Classifier that passes in this region. It may be empty.
 	Demand string
+	// Each is set if the region stands for each object that another region finds. Polygon and View are then those of
+	// that other region.
+	Each *ObjectRule
 
 	// The following fields are set only for a region that repeats in a grid. The parser creates one Region for each
 	// cell of the grid.

@@ -89,17 +89,20 @@ func (r *Recipe) Outdated() (p Problem) {
 }
 
 // IsScored reports whether defect d is judged by comparing its score with a threshold. It returns false for a wrong
-// count, a barcode fault, an out-of-limits measurement or a Classifier's answer.
+// count, a barcode fault, an out-of-limits measurement, an object at the border or a Classifier's answer.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]
-	return d.Count == nil && r.Classifier == nil && (!known || len(t.Classes) > 0)
+	isMeasured := d.Count != nil || d.Value != nil || d.Class == ClassObjectAtBorder
+	return !isMeasured && r.Classifier == nil && (!known || len(t.Classes) > 0)
 }
 
 // IsAuxiliary reports whether defect d was found by a side check, and so says nothing about whether the recipe's models
-// work. The side checks are barcode reading and, if the recipe uses a model, all tools that do not use one.
+// work. The side checks are barcode reading, the checks of the objects' number and position and, if the recipe uses a
+// model, all tools that do not use one.
 func (j *Judgement) IsAuxiliary(d Defect) bool {
 	withoutModel := func(g RegionResult) bool { return g.Name == d.Region && g.Model.Name == "" }
-	return IsCodeFault(d.Class) || j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
+	isUnchecked := d.Class == ClassObjectAtBorder || d.ValueName() == ValueObjects
+	return IsCodeFault(d.Class) || isUnchecked || j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
 }
 
 // NoMaximum is the value of Count.Max that means no upper limit.
@@ -155,6 +158,8 @@ type RegionResult struct {
 	Warning string `json:"warning,omitempty"`
 	// Cause says why this region could not be judged. It is zero if the cause lies in the whole image.
 	Cause Problem `json:"cause,omitzero"`
+	// Objects lists the objects of a region with an ObjectRule. Verdict and Score are then those of the worst object.
+	Objects []ObjectResult `json:"objects,omitempty"`
 }
 
 // Box returns the smallest box around the region.
@@ -326,6 +331,7 @@ func (r *Recipe) sameCrops(other *Recipe) bool {
 		ours := r.Tools[a.Tool]
 		theirs := other.Tools[b.Tool]
 		sameInput := ours.Kind == theirs.Kind && ours.Model == theirs.Model && ours.Colour == theirs.Colour
-		return sameInput && a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect()
+		return sameInput && a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect() &&
+			a.Each.cutsLike(b.Each)
 	})
 }

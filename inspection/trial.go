@@ -13,6 +13,8 @@ type Trial struct {
 	// propose to check a colour.
 	Colour  bool
 	Regions []TriedRegion
+	// Observation is what the recipe has judged. It is set only for a recipe with tools.
+	Observation Observation
 }
 
 // TriedRegion contains a tool's input and output for one region. It is saved when a user tries out a recipe.

@@ -11861,6 +11861,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Cell'
           description: The region's row and column, if the region is part of a grid.
+        object:
+          type: integer
+          description: The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+          format: int32
       description: A possible defect, and how the recipe's rules rated it.
       required:
         - id
@@ -11879,6 +11883,7 @@ components:
         - templateBox
         - count
         - polygon
+        - object
     DefectChange:
       type: object
       properties:
@@ -15359,6 +15364,79 @@ components:
           description: The number of the class. The number 0 removes the object's label.
           format: int32
       description: Gives a class to one object of an image.
+    ObjectResult:
+      type: object
+      properties:
+        number:
+          type: integer
+          description: The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+          format: int32
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The object's bounding box, in pixels of the frame.
+          nullable: true
+        class:
+          type: string
+          description: A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`.
+        score:
+          type: number
+          description: The highest defect score on the object, as in RegionResult.
+          format: double
+        verdict:
+          description: The verdict for this object alone.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/ToolValue'
+          description: A taught classifier's values for this object.
+        finderClass:
+          type: string
+          description: The class that a detector gave the object when it found it. Empty for an object from a count.
+        finderScore:
+          type: number
+          description: The detector's score, or 1 for an object from a count.
+          format: double
+      description: The result for one of the objects in an image.
+      required:
+        - number
+        - box
+        - class
+        - score
+        - verdict
+        - values
+        - finderClass
+        - finderScore
+    ObjectRule:
+      type: object
+      properties:
+        of:
+          type: string
+          description: The name of the region that finds the objects.
+        min:
+          type: integer
+          description: The smallest number of objects that passes.
+          format: int32
+        max:
+          type: integer
+          description: The largest number of objects that are checked.
+          format: int32
+        marginPx:
+          type: number
+          description: The margin around each object, in pixels.
+          format: double
+        upright:
+          type: boolean
+          description: True if each object is turned so that its long axis is vertical.
+      description: Says which objects a region stands for, and how they are cut out.
+      required:
+        - of
+        - min
+        - max
+        - marginPx
+        - upright
     Objection:
       type: object
       properties:
@@ -16859,6 +16937,10 @@ components:
         tool:
           type: string
           description: The name of the tool that checks this region. Empty if the region only includes or excludes an area.
+        each:
+          allOf:
+            - $ref: '#/components/schemas/ObjectRule'
+          description: Present if the region stands for each object that another region finds. `polygon` is then that of the other region.
       description: An area of the image, given as a polygon. Its coordinates are pixels of the frame. If the recipe aligns frames with a template, they are pixels of the template instead.
       required:
         - name
@@ -16931,6 +17013,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Why this region could not be judged. Absent if the cause lies in the whole image.
+        objects:
+          type: array
+          items:
+            $ref: '#/components/schemas/ObjectResult'
+          description: The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those of the worst object, and `values` count the objects.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -16943,6 +17030,7 @@ components:
         - values
         - edges
         - warning
+        - objects
     RegionSketch:
       type: object
       properties:

@@ -56,6 +56,33 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Warning: g.Warning,
 		Cause:   FromProblem(g.Cause),
 		Cell:    cellOf(g.Name),
+		Objects: MapSlice(g.Objects, fromObjectResult),
+	}
+}
+
+func fromObjectResult(o inspection.ObjectResult) *assayv1.ObjectResult {
+	return &assayv1.ObjectResult{
+		Number: FromInt(o.Number),
+		Box: FromBox(o.Box),
+		Class: o.Class,
+		Score: o.Score,
+		Verdict: FromVerdict(o.Verdict),
+		Values: MapSlice(o.Values, FromValue),
+		FinderClass: o.FinderClass,
+		FinderScore: o.FinderScore,
+	}
+}
+
+func toObjectResult(m *assayv1.ObjectResult) inspection.ObjectResult {
+	return inspection.ObjectResult{
+		Number: int(m.GetNumber()),
+		Box: ToBox(m.GetBox()),
+		Class: m.GetClass(),
+		Score: m.GetScore(),
+		Verdict: ToVerdict(m.GetVerdict()),
+		Values: MapSlice(m.GetValues(), ToValue),
+		FinderClass: m.GetFinderClass(),
+		FinderScore: m.GetFinderScore(),
 	}
 }
 
@@ -81,6 +108,7 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Edges:   MapSlice(m.GetEdges(), toEdge),
 		Warning: m.GetWarning(),
 		Cause:   ToProblem(m.GetCause()),
+		Objects: MapSlice(m.GetObjects(), toObjectResult),
 	}
 }
 

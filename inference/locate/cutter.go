@@ -131,12 +131,7 @@ func (c *Cutter) SurfaceCrops(
 // cut encodes one area of the current frame. l is nil if the recipe locates no part. A large located crop is followed
 // by its binned copies, as imaging.Spec.BinnedCopy describes. count is the number of crops of this frame.
 func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle, count int) (data []byte, _ error) {
-	// Compression takes longer than cutting, so only large or many crops are compressed, to save memory.
-	const smallCrop = 500_000
-	level := png.BestSpeed
-	if count*area.Dx()*area.Dy() <= smallCrop {
-		level = png.NoCompression
-	}
+	level := compressionFor(area, count)
 	if l == nil {
 		if err := c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}); err != nil {
 			return nil, err
@@ -154,6 +149,16 @@ func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle, cou
 		data = append(data, file...)
 	}
 	return data, nil
+}
+
+// compressionFor returns the compression for one of a frame's `count` crops. Compression takes longer than cutting, so
+// only large or many crops are compressed, to save memory.
+func compressionFor(area image.Rectangle, count int) png.CompressionLevel {
+	const smallCrop = 500_000
+	if count*area.Dx()*area.Dy() <= smallCrop {
+		return png.NoCompression
+	}
+	return png.BestSpeed
 }
 
 func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bool) (none inspection.Pose, _ error) {

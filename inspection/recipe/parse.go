@@ -286,7 +286,12 @@ func (d *recipeParser) regions() {
 		}
 		d.regionTool(o, &g)
 		g.Demand = d.demand(o, g.Tool)
-		g.Polygon = d.outline(o)
+		if o.has("each") {
+			o.require("tool", "name the tool that checks each object")
+			d.each(o, &g)
+		} else {
+			g.Polygon = d.outline(o)
+		}
 		cells := d.cells(o, g)
 		d.checkCells(cells, func(cell inspection.Region) {
 			if cell.Name != g.Name {

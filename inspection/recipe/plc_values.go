@@ -40,7 +40,7 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 		regions = []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	for _, g := range regions {
-		names := d.recipe.Tool(g.Tool).NumberNames()
+		names := d.recipe.NumberNames(g)
 		if names == nil {
 			continue
 		}

@@ -253,6 +253,40 @@ type regionKeys struct {
 	// [Repeats the region](../how-to/assembly.md#repeat-a-region) in rows and columns. Each cell is a region of its own,
 	// with a name such as `pocket-r2c3` for row 2, column 3. Default: one region.
 	Repeat repeatKeys `yaml:"repeat"`
+	// Makes the region stand for [each object](../how-to/objects.md) that another region finds. The region then has
+	// no `box`, `polygon` or `view`, and its tool needs a model. Its values are `objects`, `failed_objects`,
+	// `ignored_objects`, and one such as `objects_screw` for each class. Default: the region has a fixed place.
+	Each eachKeys `yaml:"each"`
+}
+
+type eachKeys struct {
+	// The name of the region that finds the objects. It must come earlier in the list, and its tool must be a count or
+	// a detector. An object that is not found is not inspected. Required.
+	Of string `yaml:"of"`
+	// The largest number of objects in an image. An image with more is UNDETERMINED, and none of its objects is
+	// checked. Values: 1 to 256. Required.
+	Max int `yaml:"max"`
+	// The smallest number of objects that passes. Write 0 if an image without objects may pass. A black or white
+	// image never passes. Values: 0 to `max`. Default: 1.
+	Min int `yaml:"min"`
+	// The classes that a detector hands on, from the score `report_at`. They need `ignore` or `expect` in the
+	// detector's rules, because they are no defects by themselves. Default: every class.
+	Classes []string `yaml:"classes"`
+	// The margin that is cut out with each object. Values: px, 0 to 1000. Default: 0.
+	MarginPx float64 `yaml:"margin_px"`
+	// The least size of a crop, as `[width, height]`. Small objects then keep their scale, instead of being enlarged
+	// to fill the model's input. The crop of a larger object keeps these proportions. Values: px, 8 to 8192.
+	// Default: the object's box with its margin.
+	SizePx []int `yaml:"size_px"`
+	// Turn each object of a count so that its long axis is vertical.
+	Upright bool `yaml:"upright"`
+	// The sides at which a partly visible object is ignored, as in `[left, right]` for a belt whose frames overlap by
+	// more than `max_length_px`. At any other side of the image or of the finder's region, such an object gives
+	// REVIEW. Values: a list of `left`, `top`, `right`, `bottom`. Default: none.
+	IgnoreBorder []string `yaml:"ignore_border"`
+	// The length of the longest good object. A longer object at the border is never ignored. Values: px. Required
+	// with `ignore_border`.
+	MaxLengthPx float64 `yaml:"max_length_px"`
 }
 
 type repeatKeys struct {

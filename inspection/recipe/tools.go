@@ -92,7 +92,9 @@ func (d *recipeParser) regionTool(o object, g *inspection.Region) {
 		g.Exclude = o.choice("kind", "include", "exclude") == "exclude"
 	}
 	if !o.has("tool") {
-		o.require("kind", "write include or exclude, or name the region's tool")
+		if !o.has("each") {
+			o.require("kind", "write include or exclude, or name the region's tool")
+		}
 		return
 	}
 	g.Tool = o.text("tool")

@@ -5060,6 +5060,11 @@ export interface components {
             value?: components["schemas"]["ToolValue"];
             /** @description The region's row and column, if the region is part of a grid. */
             cell?: components["schemas"]["Cell"];
+            /**
+             * Format: int32
+             * @description The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+             */
+            object: number;
         };
         DefectChange: {
             before: components["schemas"]["DefectSample"] | null;
@@ -6887,6 +6892,56 @@ export interface components {
              */
             number?: number;
         };
+        /** @description The result for one of the objects in an image. */
+        ObjectResult: {
+            /**
+             * Format: int32
+             * @description The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+             */
+            number: number;
+            /** @description The object's bounding box, in pixels of the frame. */
+            box: components["schemas"]["Box"] | null;
+            /** @description A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`. */
+            class: string;
+            /**
+             * Format: double
+             * @description The highest defect score on the object, as in RegionResult.
+             */
+            score: number;
+            /** @description The verdict for this object alone. */
+            verdict: components["schemas"]["Verdict"];
+            /** @description A taught classifier's values for this object. */
+            values: components["schemas"]["ToolValue"][];
+            /** @description The class that a detector gave the object when it found it. Empty for an object from a count. */
+            finderClass: string;
+            /**
+             * Format: double
+             * @description The detector's score, or 1 for an object from a count.
+             */
+            finderScore: number;
+        };
+        /** @description Says which objects a region stands for, and how they are cut out. */
+        ObjectRule: {
+            /** @description The name of the region that finds the objects. */
+            of: string;
+            /**
+             * Format: int32
+             * @description The smallest number of objects that passes.
+             */
+            min: number;
+            /**
+             * Format: int32
+             * @description The largest number of objects that are checked.
+             */
+            max: number;
+            /**
+             * Format: double
+             * @description The margin around each object, in pixels.
+             */
+            marginPx: number;
+            /** @description True if each object is turned so that its long axis is vertical. */
+            upright: boolean;
+        };
         /** @description One reason why a proposed change may not go into production. */
         Objection: {
             recipe: string;
@@ -7735,6 +7790,8 @@ export interface components {
             polygon: components["schemas"]["Point"][];
             /** @description The name of the tool that checks this region. Empty if the region only includes or excludes an area. */
             tool: string;
+            /** @description Present if the region stands for each object that another region finds. `polygon` is then that of the other region. */
+            each?: components["schemas"]["ObjectRule"];
         };
         /** @description A region, and the names of some classes. */
         RegionClasses: {
@@ -7768,6 +7825,8 @@ export interface components {
             cell?: components["schemas"]["Cell"];
             /** @description Why this region could not be judged. Absent if the cause lies in the whole image. */
             cause?: components["schemas"]["Problem"];
+            /** @description The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those of the worst object, and `values` count the objects. */
+            objects: components["schemas"]["ObjectResult"][];
         };
         /** @description Shows the recipe's author what a tool found in one region of a test image. */
         RegionSketch: {
@@ -10363,6 +10422,8 @@ export type NewProduct = components['schemas']['NewProduct'];
 export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type ObjectClass = components['schemas']['ObjectClass'];
+export type ObjectResult = components['schemas']['ObjectResult'];
+export type ObjectRule = components['schemas']['ObjectRule'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Optics = components['schemas']['Optics'];

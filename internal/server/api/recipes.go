@@ -134,6 +134,15 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 			Unit:    g.Unit,
 			Tool:    g.Tool,
 		}
+		if e := g.Each; e != nil {
+			region.Each = &assayv1.ObjectRule{
+				Of: e.Of,
+				Min: proto.FromInt(e.Min),
+				Max: proto.FromInt(e.Max),
+				MarginPx: e.MarginPx,
+				Upright: e.Upright,
+			}
+		}
 		for _, p := range g.Polygon {
 			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})
 		}

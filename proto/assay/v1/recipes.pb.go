@@ -583,7 +583,9 @@ type Region struct {
 	Unit    string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
 	Polygon []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
 	// The name of the tool that checks this region. Empty if the region only includes or excludes an area.
-	Tool          string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
+	Tool string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
+	// Present if the region stands for each object that another region finds. `polygon` is then that of the other region.
+	Each          *ObjectRule `protobuf:"bytes,7,opt,name=each,proto3,oneof" json:"each,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +662,95 @@ func (x *Region) GetTool() string {
 	return ""
 }
 
+func (x *Region) GetEach() *ObjectRule {
+	if x != nil {
+		return x.Each
+	}
+	return nil
+}
+
+// Says which objects a region stands for, and how they are cut out.
+type ObjectRule struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the region that finds the objects.
+	Of string `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`
+	// The smallest number of objects that passes.
+	Min int32 `protobuf:"varint,2,opt,name=min,proto3" json:"min,omitempty"`
+	// The largest number of objects that are checked.
+	Max int32 `protobuf:"varint,3,opt,name=max,proto3" json:"max,omitempty"`
+	// The margin around each object, in pixels.
+	MarginPx float64 `protobuf:"fixed64,4,opt,name=margin_px,json=marginPx,proto3" json:"margin_px,omitempty"`
+	// True if each object is turned so that its long axis is vertical.
+	Upright       bool `protobuf:"varint,5,opt,name=upright,proto3" json:"upright,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectRule) Reset() {
+	*x = ObjectRule{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectRule) ProtoMessage() {}
+
+func (x *ObjectRule) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectRule.ProtoReflect.Descriptor instead.
+func (*ObjectRule) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ObjectRule) GetOf() string {
+	if x != nil {
+		return x.Of
+	}
+	return ""
+}
+
+func (x *ObjectRule) GetMin() int32 {
+	if x != nil {
+		return x.Min
+	}
+	return 0
+}
+
+func (x *ObjectRule) GetMax() int32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+func (x *ObjectRule) GetMarginPx() float64 {
+	if x != nil {
+		return x.MarginPx
+	}
+	return 0
+}
+
+func (x *ObjectRule) GetUpright() bool {
+	if x != nil {
+		return x.Upright
+	}
+	return false
+}
+
 type ListRecipesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -668,7 +759,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +771,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +784,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 type ListRecipesResponse struct {
@@ -709,7 +800,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +812,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +825,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -769,7 +860,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -781,7 +872,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -794,7 +885,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -823,7 +914,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +926,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +939,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -887,7 +978,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +990,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +1003,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -944,7 +1035,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1047,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1060,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -982,7 +1073,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1085,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1098,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -1028,7 +1119,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1131,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1144,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1083,7 +1174,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1186,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1199,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1153,7 +1244,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +1256,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +1269,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1235,7 +1326,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1247,7 +1338,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1260,7 +1351,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1295,7 +1386,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1398,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1411,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1370,7 +1461,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1473,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1486,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1497,14 +1588,23 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"present_at\x18\v \x01(\x01R\tpresentAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\x01\n" +
 	"\x06Region\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
 	"\aexclude\x18\x03 \x01(\bR\aexclude\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
 	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
-	"\x04tool\x18\x06 \x01(\tR\x04tool\"\x14\n" +
+	"\x04tool\x18\x06 \x01(\tR\x04tool\x12-\n" +
+	"\x04each\x18\a \x01(\v2\x14.assay.v1.ObjectRuleH\x00R\x04each\x88\x01\x01B\a\n" +
+	"\x05_each\"w\n" +
+	"\n" +
+	"ObjectRule\x12\x0e\n" +
+	"\x02of\x18\x01 \x01(\tR\x02of\x12\x10\n" +
+	"\x03min\x18\x02 \x01(\x05R\x03min\x12\x10\n" +
+	"\x03max\x18\x03 \x01(\x05R\x03max\x12\x1b\n" +
+	"\tmargin_px\x18\x04 \x01(\x01R\bmarginPx\x12\x18\n" +
+	"\aupright\x18\x05 \x01(\bR\aupright\"\x14\n" +
 	"\x12ListRecipesRequest\"\x97\x01\n" +
 	"\x13ListRecipesResponse\x12*\n" +
 	"\arecipes\x18\x01 \x03(\v2\x10.assay.v1.RecipeR\arecipes\x12\x1a\n" +
@@ -1570,93 +1670,95 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
 	(*Tool)(nil),                          // 1: assay.v1.Tool
 	(*FaultName)(nil),                     // 2: assay.v1.FaultName
 	(*ClassRule)(nil),                     // 3: assay.v1.ClassRule
 	(*Region)(nil),                        // 4: assay.v1.Region
-	(*ListRecipesRequest)(nil),            // 5: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),           // 6: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
-	(*ListAllRecipeRevisionsRequest)(nil), // 10: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 11: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 12: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 13: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 14: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 15: assay.v1.ApplyRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 16: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 17: assay.v1.RetireRecipeResponse
-	nil,                                   // 18: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 19: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 20: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 21: assay.v1.Recipe.NounEntry
-	nil,                                   // 22: assay.v1.Tool.ClassesEntry
-	nil,                                   // 23: assay.v1.Tool.FaultsEntry
-	nil,                                   // 24: assay.v1.FaultName.LabelsEntry
-	nil,                                   // 25: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
-	(Verdict)(0),                          // 28: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
-	(*Problem)(nil),                       // 30: assay.v1.Problem
-	(*Revision)(nil),                      // 31: assay.v1.Revision
-	(*CountRange)(nil),                    // 32: assay.v1.CountRange
-	(*Point)(nil),                         // 33: assay.v1.Point
+	(*ObjectRule)(nil),                    // 5: assay.v1.ObjectRule
+	(*ListRecipesRequest)(nil),            // 6: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 7: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 8: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 9: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 10: assay.v1.TemplateFile
+	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 17: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 18: assay.v1.RetireRecipeResponse
+	nil,                                   // 19: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 20: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 21: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 22: assay.v1.Recipe.NounEntry
+	nil,                                   // 23: assay.v1.Tool.ClassesEntry
+	nil,                                   // 24: assay.v1.Tool.FaultsEntry
+	nil,                                   // 25: assay.v1.FaultName.LabelsEntry
+	nil,                                   // 26: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 27: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 28: assay.v1.ModelRef
+	(Verdict)(0),                          // 29: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 30: google.protobuf.Duration
+	(*Problem)(nil),                       // 31: assay.v1.Problem
+	(*Revision)(nil),                      // 32: assay.v1.Revision
+	(*CountRange)(nil),                    // 33: assay.v1.CountRange
+	(*Point)(nil),                         // 34: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	30, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
-	31, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	18, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	19, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	27, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	28, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	29, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	30, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	31, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	32, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	19, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	20, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	4,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	20, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	21, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	27, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	22, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	23, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
-	24, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
-	25, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	32, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	33, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 18: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	30, // 19: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
-	0,  // 20: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	9,  // 21: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	31, // 22: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	31, // 23: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	9,  // 24: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	9,  // 25: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	31, // 26: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 27: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	3,  // 28: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 29: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	3,  // 30: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	2,  // 31: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
-	5,  // 32: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	7,  // 33: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	10, // 34: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	12, // 35: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	14, // 36: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	16, // 37: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	6,  // 38: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	8,  // 39: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	11, // 40: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	13, // 41: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	15, // 42: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	17, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	38, // [38:44] is the sub-list for method output_type
-	32, // [32:38] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	21, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	22, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	28, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	23, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	24, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
+	25, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
+	26, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	33, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	34, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	5,  // 18: assay.v1.Region.each:type_name -> assay.v1.ObjectRule
+	0,  // 19: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	31, // 20: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	0,  // 21: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	10, // 22: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	32, // 23: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	32, // 24: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	10, // 25: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	10, // 26: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	32, // 27: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	32, // 28: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	3,  // 29: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	1,  // 30: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	3,  // 31: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 32: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	6,  // 33: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	8,  // 34: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	11, // 35: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	13, // 36: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	15, // 37: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	17, // 38: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	7,  // 39: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	9,  // 40: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	12, // 41: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	14, // 42: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	16, // 43: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	18, // 44: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	39, // [39:45] is the sub-list for method output_type
+	33, // [33:39] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1667,13 +1769,14 @@ func file_assay_v1_recipes_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_recipes_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
