@@ -97,6 +97,9 @@ type ClassLabel struct {
 	Name   string `json:"name"`   // Name is the name that the class had when the region was labelled.
 	// Fails is true if the class could not pass in this region when the region was labelled.
 	Fails bool `json:"fails,omitempty"`
+	// Object is true if the label belongs to one of the objects for which Region stands. Crop is then the object's box,
+	// in frame pixels.
+	Object bool `json:"object,omitempty"`
 }
 
 // Name returns the file's name, or the result's id.

@@ -100,6 +100,8 @@ type TrainingImage struct {
 	Result inspection.ResultID `yaml:"result,omitempty"`
 	// The region of the frame that the image shows. Default: the whole frame.
 	Region string `yaml:"region,omitempty"`
+	// The box of the object that the image shows, if the region stands for each object. Values: box, px of the frame.
+	Object Corners `yaml:"object,omitempty,flow"`
 	// The operators who reviewed the frame.
 	Operators []string `yaml:"operators,omitempty,flow"`
 	// The ids of the dispositions on this frame. They tell a decision that was withdrawn later from one that was lost
@@ -129,6 +131,14 @@ type TrainingImage struct {
 
 // Defective reports whether the image shows a bad part.
 func (t TrainingImage) Defective() bool { return t.Bad || len(t.Defects) > 0 }
+
+// ObjectBox returns Object as a box. It is zero unless the image shows one object of its frame.
+func (t TrainingImage) ObjectBox() inspection.Box {
+	if len(t.Object) != 4 {
+		return inspection.Box{}
+	}
+	return Boxes([]Corners{t.Object})[0]
+}
 
 // Corners is a box in a manifest: x1, y1, x2, y2.
 type Corners []float64

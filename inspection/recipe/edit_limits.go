@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,30 +15,39 @@ import (
 // "image.min_mean" takes one number, and "reference.area_px" takes two. Like SetThresholds, it patches the text. It
 // returns ErrLayout unless the result is a valid recipe in which nothing else has changed.
 func SetLimit(text []byte, key string, numbers ...float64) ([]byte, error) {
-	var written []string
+	return setScalars(text, strings.SplitN(key, ".", 2), formatNumbers(numbers)...)
+}
+
+// SetObjectKey is like SetLimit for a key below `each` in the named region, such as "size_px".
+func SetObjectKey(text []byte, region, key string, numbers ...float64) ([]byte, error) {
+	return setScalars(text, []string{"regions", region, "each", key}, formatNumbers(numbers)...)
+}
+
+func formatNumbers(numbers []float64) (written []string) {
 	for _, number := range numbers {
 		written = append(written, strconv.FormatFloat(number, 'f', -1, 64))
 	}
-	return setScalars(text, key, written...)
+	return written
 }
 
 // SetFlag is like SetLimit for a key that is true or false.
 func SetFlag(text []byte, key string, value bool) ([]byte, error) {
-	return setScalars(text, key, strconv.FormatBool(value))
+	return setScalars(text, strings.SplitN(key, ".", 2), strconv.FormatBool(value))
 }
 
-func setScalars(text []byte, key string, written ...string) ([]byte, error) {
+// setScalars sets the key at the end of a path. In a list, a step of the path is the name of an entry.
+func setScalars(text []byte, path []string, written ...string) ([]byte, error) {
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
 	e := editor{text: string(body), newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
 	}
-	sectionName, name, _ := strings.Cut(key, ".")
+	path, name := path[:len(path)-1], path[len(path)-1]
 	setting := name + ": " + written[0]
 	if len(written) > 1 {
 		setting = name + ": [" + strings.Join(written, ", ") + "]"
 	}
-	_, section := child((&reader{}).document(body), sectionName)
+	section := nodeAt((&reader{}).document(body), path)
 	switch _, value := child(section, name); {
 	case section == nil || len(section.Content) == 0:
 		return nil, ErrLayout
@@ -61,12 +71,47 @@ func setScalars(text []byte, key string, written ...string) ([]byte, error) {
 	var want, got map[string]any
 	_ = yaml.Unmarshal(text, &want)
 	_ = yaml.Unmarshal(edited, &got)
-	wantSection, _ := want[sectionName].(map[string]any)
+	wantSection := mappingAt(want, path)
 	err := yaml.Unmarshal([]byte(setting), &wantSection)
 	if err != nil || len(read("the recipe", edited).errs) > 0 || !reflect.DeepEqual(got, want) {
 		return nil, ErrLayout
 	}
 	return edited, nil
+}
+
+// nodeAt follows a path as setScalars describes it. It returns nil if a step is missing.
+func nodeAt(n *yaml.Node, path []string) *yaml.Node {
+	for _, step := range path {
+		if n == nil || n.Kind != yaml.SequenceNode {
+			_, n = child(n, step)
+			continue
+		}
+		at := slices.IndexFunc(n.Content, func(entry *yaml.Node) bool {
+			_, name := child(entry, "name")
+			return name != nil && name.Value == step
+		})
+		if at < 0 {
+			return nil
+		}
+		n = n.Content[at]
+	}
+	return n
+}
+
+// mappingAt is like nodeAt for a decoded document.
+func mappingAt(value any, path []string) map[string]any {
+	for _, step := range path {
+		list, _ := value.([]any)
+		mapping, _ := value.(map[string]any)
+		value = mapping[step]
+		for _, entry := range list {
+			if named, _ := entry.(map[string]any); fmt.Sprint(named["name"]) == step {
+				value = entry
+			}
+		}
+	}
+	mapping, _ := value.(map[string]any)
+	return mapping
 }
 
 // replaceScalar writes a new value for a scalar, and keeps any quotes around it.

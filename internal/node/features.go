@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/addon"
 	"github.com/assay-vision/assay/internal/node/backup"
@@ -62,6 +63,9 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Log:      n.log,
 
 		IsSharedSerial: n.isSharedSerial,
+		NewObjectFinder: func(ctx context.Context, r *inspection.Recipe, region string) (learn.ObjectFinder, error) {
+			return inference.NewObjectFinder(ctx, n.engine, r, region)
+		},
 	})
 	trials := trial.New(trial.Deps{
 		Node:        n.cfg.Name(),

@@ -105,6 +105,25 @@ func (c *Cutter) SurfaceCrops(
 	return crops, e.Pose, err
 }
 
+// ObjectCrops is like locate.Cutter.ObjectCrops.
+func (c *Cutter) ObjectCrops(
+	frame inspection.Image, rule *inspection.ObjectRule, objects []inspection.Object,
+) (crops []inspection.Image, _ error) {
+	cut := func(own *locate.Cutter) (files [][]byte, _ error) {
+		images, err := own.ObjectCrops(frame, rule, objects)
+		for _, im := range images {
+			files = append(files, im.Data.Bytes())
+		}
+		return files, err
+	}
+	files, err := cachedCut(c, frame, cut, "objects", rule.MarginPx, rule.Size, rule.Upright, objects)
+	for _, file := range files {
+		c.cropBytes.Add(int64(len(file)))
+		crops = append(crops, inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, file)})
+	}
+	return crops, err
+}
+
 func (c *Cutter) measure(frame inspection.Image) (inspection.ImageFacts, error) {
 	measure := func(own *locate.Cutter) (inspection.ImageFacts, error) { return own.Measure(frame) }
 	return cachedCut(c, frame, measure, "facts")

@@ -20,7 +20,11 @@ func (r Request) ForRecipe(recipe *inspection.Recipe, model string) Request {
 	var cells models.Cells
 	for _, g := range recipe.Regions {
 		if recipe.Tools[g.Tool].Model.Name == model {
-			r.MaxSide = max(r.MaxSide, int(math.Sqrt(g.Box().W()*g.Box().H())), taught.MinSide)
+			pixels := g.Box().W() * g.Box().H()
+			if g.Each != nil {
+				pixels = float64(g.Each.Size.Width * g.Each.Size.Height)
+			}
+			r.MaxSide = max(r.MaxSide, int(math.Sqrt(pixels)), taught.MinSide)
 			if cell := models.CellOf(g); !slices.Contains(cells, cell) {
 				cells = append(cells, cell)
 			}
@@ -33,7 +37,7 @@ func (r Request) ForRecipe(recipe *inspection.Recipe, model string) Request {
 }
 
 // RunsPerPart returns the number of model runs that a recipe needs per part, over all views and regions. It is at least
-// 1.
+// 1. A region that stands for each object counts once, because only the images tell how many objects there are.
 func RunsPerPart(r *inspection.Recipe) (runs int) {
 	views := max(len(r.Views), 1)
 	if len(r.Tools) == 0 {

@@ -51,6 +51,7 @@ func (m *Model) Version(
 			File:         file,
 			Result:       origin.Result,
 			Region:       cmp.Or(origin.Region, m.region),
+			Object:       origin.Object,
 			Operators:    origin.Operators,
 			Dispositions: origin.Dispositions,
 			Part:         origin.Part,

@@ -39,8 +39,8 @@ or none. With --decisions, the model also learns what operators have decided on 
 With 5 or more bad parts, the model also finds fine cracks and small pits. Give a folder that
 contains good/ and either defect/ or one subfolder for each defect class. To mark the defects with
 boxes, put a COCO file called annotations.json beside the bad images. If a tool has several regions,
-these boxes say which regions are bad. If several images show the same part, list their serials in
-frames.csv.
+or checks each object of an image, these boxes say which of them are bad. If several images show the
+same part, list their serials in frames.csv.
 
 With --classes, give a folder that has 2 to 20 subfolders, each with about ten images of one class.
 If the classifier has several regions, put an image into CLASS/REGION/, or into CLASS/all/ if every
@@ -305,7 +305,8 @@ func (t *teaching) chooseTools() (tools []string) {
 	if t.req.GetEdited() != nil || t.classes {
 		seen := map[string]bool{}
 		for _, name := range t.recipe.ModelTools() {
-			if tool := t.recipe.Tool(name); (tool.Classifier != nil) == t.classes && !seen[tool.Model.Name] {
+			tool := t.recipe.Tool(name)
+			if (tool.Classifier != nil) == t.classes && !seen[tool.Model.Name] && !t.recipe.Finds(name) {
 				seen[tool.Model.Name] = true
 				tools = append(tools, name)
 			}

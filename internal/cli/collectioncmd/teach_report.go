@@ -220,6 +220,10 @@ func printClasses(a *cli.App, report *assayv1.ClassReport) error {
 	for _, e := range report.GetExamples() {
 		cells[[2]string{e.GetLabel(), e.GetAnswer()}]++
 		example := fmt.Sprintf("Item %s, region %s, has the class %s", e.GetItem(), e.GetRegion(), e.GetLabel())
+		if box := e.GetObject(); box != nil {
+			example = fmt.Sprintf("Item %s, object at %.0f,%.0f, has the class %s",
+				e.GetItem(), box.GetX1(), box.GetY1(), e.GetLabel())
+		}
 		if e.GetAnswer() == "" {
 			mistakes = append(mistakes, example+", but was unsure.")
 		} else if e.GetAnswer() != e.GetLabel() {

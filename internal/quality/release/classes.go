@@ -12,15 +12,22 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
-// labelledClasses returns the classes that the items have for the active recipe's regions, by item and by region.
-func labelledClasses(e draft.Effect, items []inspection.TestItem) map[string]map[string]inspection.SortClass {
+// classLabels contains the classes that an item has for the active recipe, by region.
+type classLabels struct {
+	regions map[string]inspection.SortClass
+	objects map[string][]inspection.ClassLabel
+}
+
+// labelledClasses returns the labels of each item that has any, by the item's ID.
+func labelledClasses(e draft.Effect, items []inspection.TestItem) map[string]*classLabels {
 	if e.Active.Recipe == nil {
 		return nil
 	}
-	byItem := map[string]map[string]inspection.SortClass{}
+	byItem := map[string]*classLabels{}
 	for _, it := range items {
-		if classes := testset.ClassesOf(it, e.Active.Recipe); len(classes) > 0 {
-			byItem[it.ID] = classes
+		l := classLabels{testset.ClassesOf(it, e.Active.Recipe), testset.AllObjectLabels(it, e.Active.Recipe)}
+		if len(l.regions)+len(l.objects) > 0 {
+			byItem[it.ID] = &l
 		}
 	}
 	return byItem
@@ -56,7 +63,8 @@ func (c *check) requireSameClasses(
 		case im.State == replay.ImageUnjudged && im.Truth != inspection.TruthDefective:
 			unjudged++ // confirmedDefects reports the bad images.
 		default:
-			if change := classChange(im, labels[im.Item]); change != "" {
+			own := labels[im.Item]
+			if change := cmp.Or(classChange(im, own.regions), objectClassChange(im, own.objects)); change != "" {
 				changed = append(changed, cmp.Or(im.Serial, im.Name())+" "+change)
 			}
 		}
@@ -104,6 +112,25 @@ func classChange(im replay.ReplayImage, labels map[string]inspection.SortClass) 
 				!has(im.Draft, before.Name) && !has(im.Baseline, after.Name)
 			if name, number := after.Class(); isSame && number != 0 && number != label.Number {
 				return fmt.Sprintf("(%s: %s → %s)", after.Name, label.Name, name)
+			}
+		}
+	}
+	return ""
+}
+
+// objectClassChange is like classChange for objects, which it finds again by their places.
+func objectClassChange(im replay.ReplayImage, labels map[string][]inspection.ClassLabel) string {
+	if im.Baseline == nil || im.Draft == nil {
+		return ""
+	}
+	for _, g := range im.Baseline.Regions {
+		for i, label := range testset.MatchLabels(labels[g.Name], testset.BoxesOf(g)) {
+			o := g.Objects[i]
+			if _, number := g.OfObject(o.Number).Class(); number == 0 || number != label.Number {
+				continue
+			}
+			if name, number := testset.ObjectAnswer(im.Draft, o.Box); number != 0 && number != label.Number {
+				return fmt.Sprintf("(%s %d: %s → %s)", g.Name, o.Number, label.Name, name)
 			}
 		}
 	}

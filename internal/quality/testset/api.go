@@ -199,6 +199,7 @@ func (s handlers) UpdateTestItems(
 		SetBoxes: r.GetSetBoxes(),
 		Classes:  toClassNumbers(r.GetClasses()),
 		Recipe:   rules,
+		Objects:  proto.MapSlice(r.GetObjectClasses(), toObjectClass),
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})
 	return &assayv1.UpdateTestItemsResponse{Updated: int32(done.Changed), LeftOut: done.LeftOut}, err
@@ -216,7 +217,7 @@ func (s handlers) rulesFor(r *assayv1.UpdateTestItemsRequest) (rules *inspection
 			}
 		}
 	}
-	if err == nil && len(r.GetClasses()) > 0 && (rules == nil || rules.Name != name) {
+	if err == nil && len(r.GetClasses())+len(r.GetObjectClasses()) > 0 && (rules == nil || rules.Name != name) {
 		err = fmt.Errorf("%w: the classes of recipe %s are unknown: give its text in yaml", inspection.ErrInvalid, name)
 	}
 	return rules, err

@@ -33,17 +33,21 @@ func cropOf(g inspection.Region) inspection.Box {
 // labelAt returns the index of region g's label, or -1. A label whose region is no longer among `regions` belongs to
 // the region in its place, so that renaming a check loses no label.
 func labelAt(labels []inspection.ClassLabel, g inspection.Region, regions []inspection.Region) int {
-	if at := slices.IndexFunc(labels, func(l inspection.ClassLabel) bool { return l.Region == g.Name }); at >= 0 {
+	if g.Each != nil {
+		return -1
+	}
+	isNamed := func(l inspection.ClassLabel) bool { return !l.Object && l.Region == g.Name }
+	if at := slices.IndexFunc(labels, isNamed); at >= 0 {
 		return at
 	}
 	return slices.IndexFunc(labels, func(l inspection.ClassLabel) bool {
-		return l.Crop.Overlap(cropOf(g)) > SamePlace &&
+		return !l.Object && l.Crop.Overlap(cropOf(g)) > SamePlace &&
 			!slices.ContainsFunc(regions, func(other inspection.Region) bool { return other.Name == l.Region })
 	})
 }
 
 // ClassesOf returns the labelled classes of an item, by the names of r's regions. It leaves out the classes that r does
-// not have.
+// not have. ObjectLabels returns the classes of objects.
 func ClassesOf(it inspection.TestItem, r *inspection.Recipe) map[string]inspection.SortClass {
 	if len(it.Classes) == 0 {
 		return nil
@@ -83,41 +87,60 @@ func WithClasses(it inspection.TestItem, r *inspection.Recipe, numbers map[strin
 				inspection.ErrInvalid, r.Name, name, it.Name())
 		}
 		g := regions[i]
+		if g.Each != nil {
+			return it, fmt.Errorf("%w: region %s stands for several objects, and each has its own class: "+
+				"label them on the product's page, or with object_classes", inspection.ErrInvalid, name)
+		}
 		if at := labelAt(now.Classes, g, regions); at >= 0 {
 			now.Classes = slices.Delete(now.Classes, at, at+1)
 		}
 		if numbers[name] == 0 {
 			continue
 		}
-		classifier := r.Tool(g.Tool).Classifier
-		class, known := classifier.ByNumber(numbers[name])
-		if !known {
-			return it, fmt.Errorf("%w: region %s has no class with the number %d: add the class to the recipe first",
-				inspection.ErrInvalid, name, numbers[name])
+		label, err := newLabel(r, g, numbers[name])
+		if err != nil {
+			return it, err
 		}
-		now.Classes = append(now.Classes, inspection.ClassLabel{
-			Region: name,
-			Crop:   cropOf(g),
-			Number: class.Number,
-			Name:   class.Name,
-			Fails:  !classifier.MayPass(g, class.Name),
-		})
+		now.Classes = append(now.Classes, label)
 	}
-	slices.SortFunc(now.Classes, func(a, b inspection.ClassLabel) int { return cmp.Compare(a.Region, b.Region) })
+	return withTruthOfClasses(it, now, r), nil
+}
+
+// newLabel returns the label that gives region g the class with the given number.
+func newLabel(r *inspection.Recipe, g inspection.Region, number int) (inspection.ClassLabel, error) {
+	classifier := r.Tool(g.Tool).Classifier
+	class, known := classifier.ByNumber(number)
+	if !known {
+		return inspection.ClassLabel{}, fmt.Errorf(
+			"%w: region %s has no class with the number %d: add the class to the recipe first",
+			inspection.ErrInvalid, g.Name, number)
+	}
+	return inspection.ClassLabel{
+		Region: g.Name,
+		Crop:   cropOf(g),
+		Number: class.Number,
+		Name:   class.Name,
+		Fails:  !classifier.MayPass(g, class.Name),
+	}, nil
+}
+
+// withTruthOfClasses returns `now`, which is the item `it` with new classes, with the label that follows from them.
+func withTruthOfClasses(it, now inspection.TestItem, r *inspection.Recipe) inspection.TestItem {
+	slices.SortStableFunc(now.Classes, func(a, b inspection.ClassLabel) int { return cmp.Compare(a.Region, b.Region) })
 	switch {
 	case HasFailingClass(now):
 		if it.Kind.Truth() != inspection.TruthDefective {
 			now = withTruth(now, inspection.TruthDefective)
 			now.Class = inspection.ClassWrong
 		}
-		return now, nil
+		return now
 	case it.Kind != inspection.TestUndecided && !onlyClassFails(it):
-		return now, nil // A part of the right class can still be bad, for example because of a scratch.
+		return now // A part of the right class can still be bad, for example because of a scratch.
 	// The classes say nothing about the regions of other checks, so they must not confirm a part that has any.
 	case len(ClassesOf(now, r)) == max(len(r.ToolRegions(it.Frame.View)), 1):
-		return withTruth(now, inspection.TruthGood), nil
+		return withTruth(now, inspection.TruthGood)
 	}
-	return withTruth(now, inspection.TruthUndecided), nil
+	return withTruth(now, inspection.TruthUndecided)
 }
 
 // withoutFailures returns the labels of an image that a person has called good, whatever its classes are.
@@ -129,11 +152,12 @@ func withoutFailures(labels []inspection.ClassLabel) []inspection.ClassLabel {
 	return labels
 }
 
-// losesClass reports whether a region of `old` has another class in `now`, or none.
+// losesClass reports whether a region or an object of `old` has another class in `now`, or none.
 func losesClass(old, now inspection.TestItem) bool {
 	return slices.ContainsFunc(old.Classes, func(was inspection.ClassLabel) bool {
 		return !slices.ContainsFunc(now.Classes, func(l inspection.ClassLabel) bool {
-			return l.Number == was.Number && l.Region == was.Region
+			isSamePlace := !was.Object || l.Crop.Overlap(was.Crop) > sameLabel
+			return l.Number == was.Number && l.Region == was.Region && isSamePlace
 		})
 	})
 }

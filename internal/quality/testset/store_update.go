@@ -30,18 +30,24 @@ type Update struct {
 	// Classes has a class number for some of Recipe's regions, by the region's name. See WithClasses.
 	Classes map[string]int
 	Recipe  *inspection.Recipe
+	// Objects has classes for some objects of a single item. See WithObjectClasses.
+	Objects []ObjectClass
 }
 
 func (u Update) validate(items int) error {
 	isEmpty := func(b inspection.Box) bool { return !(b.W() > 0 && b.H() > 0) || math.IsInf(b.W()*b.H(), 0) }
+	classes := len(u.Classes) + len(u.Objects)
 	switch {
+	case len(u.Objects) > 0 && items != 1, len(u.Objects) > maxLabels:
+		return fmt.Errorf("%w: objects have their own places in each image: name one item, and at most %d objects",
+			inspection.ErrInvalid, maxLabels)
 	case items == 0 || items > maxUpdatedItems:
 		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
 	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
 		return fmt.Errorf("%w: the label is %s: give good or defective", inspection.ErrInvalid, u.Truth)
-	case u.Truth != "" && len(u.Classes) > 0:
+	case u.Truth != "" && classes > 0:
 		return fmt.Errorf("%w: the label follows from the classes: give only one of the two", inspection.ErrInvalid)
-	case u.Truth == "" && u.Use == "" && !u.SetBoxes && len(u.Classes) == 0, len(u.Boxes) > 0 && !u.SetBoxes:
+	case u.Truth == "" && u.Use == "" && !u.SetBoxes && classes == 0, len(u.Boxes) > 0 && !u.SetBoxes:
 		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
 	case len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty):
@@ -81,6 +87,11 @@ func (u Update) relabel(it inspection.TestItem) (_ inspection.TestItem, err erro
 	}
 	if len(u.Classes) > 0 {
 		if it, err = WithClasses(it, u.Recipe, u.Classes); err != nil {
+			return it, err
+		}
+	}
+	if len(u.Objects) > 0 {
+		if it, err = WithObjectClasses(it, u.Recipe, u.Objects); err != nil {
 			return it, err
 		}
 	}
@@ -254,6 +265,9 @@ func describeLabel(it inspection.TestItem) string {
 	}
 	for _, l := range it.Classes {
 		words = append(words, fmt.Sprintf("%s=%d:%q fails=%t", l.Region, l.Number, l.Name, l.Fails))
+		if l.Object {
+			words = append(words, fmt.Sprintf("at=%v", l.Crop))
+		}
 	}
 	return strings.Join(words, " ") + "\n"
 }

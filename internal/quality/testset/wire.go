@@ -66,7 +66,12 @@ func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
 		Number: proto.FromInt(l.Number),
 		Name:   l.Name,
 		Fails:  l.Fails,
+		Object: l.Object,
 	}
+}
+
+func toObjectClass(m *assayv1.ObjectClass) ObjectClass {
+	return ObjectClass{Region: m.GetRegion(), Box: proto.ToBox(m.GetBox()), Number: int(m.GetNumber())}
 }
 
 // toClassNumbers converts the class numbers of a request to the form that WithClasses takes.

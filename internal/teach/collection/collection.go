@@ -55,7 +55,8 @@ type image struct {
 	fitted     bool               // fitted is true if the image has chosen settings or limits of the version.
 	kept       replay.ReplayImage // kept is the outcome of the automatic test.
 	// classes contains the labelled class of each region that the version sorts.
-	classes map[string]inspection.SortClass
+	classes      map[string]inspection.SortClass
+	objectLabels map[string][]inspection.ClassLabel // objectLabels has the labelled objects of each region.
 	// marks has the boxes that the page draws on the image. See thresholds.Scorer.Marks.
 	marks []inspection.Box
 }
@@ -178,6 +179,7 @@ func (r *result) score(kept replay.Scores) {
 		im.kept = kept.Images[im.item.ID]
 		im.Image = thresholds.Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
 		im.classes = testset.ClassesOf(im.item, r.version.Recipe)
+		im.objectLabels = testset.AllObjectLabels(im.item, r.version.Recipe)
 		im.fitted = r.version.Recipe.WasFittedTo(im.item.ID)
 		im.setSource(learned)
 		if j := im.kept.Draft; j != nil {

@@ -18,7 +18,8 @@ type learnedCrop struct {
 	// no longer gives that region to the tool.
 	heldOut inspection.Defect
 	bad     bool
-	class   int // class is the number of the class with which a classifier has learned the crop, or else 0.
+	object  inspection.Box // object is the box of the object that the crop shows. It is zero for a whole region.
+	class   int            // class is the number of the class with which a classifier has learned the crop, or else 0.
 }
 
 // learnedCrops returns the training images of the version's models, by their learn.TrainingKeys.
@@ -36,6 +37,7 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 				heldOut: inspection.Defect{Tool: tool, Region: im.Region, Class: taught.Anomaly},
 				bad:     im.Defective(),
 				class:   class.Number,
+				object:  im.ObjectBox(),
 			}
 			if slices.Contains(m.Manifest.Labels, im.Class) {
 				crop.heldOut.Class = im.Class
@@ -83,24 +85,49 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 		return
 	}
 	for _, crop := range crops {
-		if crop.heldOut.Score > 0 {
+		if crop.heldOut.Score > 0 && im.findObject(&crop) {
 			im.heldOut = append(im.heldOut, crop.heldOut)
 			im.source = thresholds.SourceHeldOut
 		}
 	}
 }
 
+// findObject gives the held-out score of a learned object the number that the object has in the image's judgement. It
+// returns false if the finder no longer sees that object, and true for a crop that is no object.
+func (im *image) findObject(c *learnedCrop) bool {
+	if c.object == (inspection.Box{}) {
+		return true
+	}
+	for _, g := range cmp.Or(im.kept.Draft, &inspection.Judgement{}).Regions {
+		if at := testset.ObjectAt(testset.BoxesOf(g), c.object); at >= 0 && g.Name == c.heldOut.Region {
+			c.heldOut.Object = g.Objects[at].Number
+			return true
+		}
+	}
+	return false
+}
+
 // hasOtherClass reports whether a classifier has learned a crop of the image with another class than it has now.
 func (im *image) hasOtherClass(c learnedCrop) bool {
+	if c.object != (inspection.Box{}) {
+		label := testset.MatchLabels(im.objectLabels[c.heldOut.Region], []inspection.Box{c.object})[0]
+		return c.class != 0 && label.Number != 0 && label.Number != c.class
+	}
 	label, isLabelled := im.classes[cmp.Or(c.heldOut.Region, inspection.WholeImage)]
 	return c.class != 0 && isLabelled && label.Number != c.class
 }
 
-// misclassified returns the regions that clearly get another class than their label.
+// misclassified returns the regions that clearly get another class than their label, or of which an object does.
 func (im image) misclassified() (regions []string) {
 	for _, g := range cmp.Or(im.kept.Draft, &inspection.Judgement{}).Regions {
 		label, isLabelled := im.classes[g.Name]
-		if _, number := g.Class(); isLabelled && number != 0 && number != label.Number {
+		_, number := g.Class()
+		isWrong := isLabelled && number != 0 && number != label.Number
+		for i, label := range testset.MatchLabels(im.objectLabels[g.Name], testset.BoxesOf(g)) {
+			_, number := g.OfObject(g.Objects[i].Number).Class()
+			isWrong = isWrong || label.Number != 0 && number != 0 && number != label.Number
+		}
+		if isWrong {
 			regions = append(regions, g.Name)
 		}
 	}

@@ -156,6 +156,10 @@ func seenSize(im image, defect inspection.Box, tool string, m *models.Model) ins
 		return inspection.Box{X2: float64(size.Width), Y2: float64(size.Height)}
 	}
 	for _, g := range j.Regions {
+		if g.Tool == tool && len(g.Objects) > 0 { // The model has recorded the size of the objects' crops.
+			size := m.Manifest.Training.Frame()
+			return inspection.Box{X2: float64(size.Width), Y2: float64(size.Height)}
+		}
 		if g.Tool == tool && g.Box.Overlap(defect) > 0 {
 			return g.Crop
 		}

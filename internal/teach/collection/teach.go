@@ -209,10 +209,14 @@ func (d Deps) teachTool(
 		req.Base = m
 		req.IgnoreColour = cmp.Or(req.IgnoreColour, new(m.Manifest.Training.Colour == models.ColourIgnored))
 	}
+	req.Versions = edited.Models
 	if made, err = d.Learner.Teach(ctx, resolved.Recipe, req); err != nil {
 		return made, err
 	}
 	made.Recipe = *change
+	if err := writeObjectSizes(&made, resolved.Recipe, req.Name); err != nil {
+		return made, err
+	}
 	if slices.Contains(missing, req.Name) {
 		return made, fitToFirstVersion(&made, resolved.Recipe)
 	}
@@ -223,6 +227,29 @@ func (d Deps) teachTool(
 		}
 	}
 	return made, nil
+}
+
+// writeObjectSizes writes the sizes of the good objects into each region of recipe r whose objects the named model checks.
+func writeObjectSizes(made *learn.Taught, r *inspection.Recipe, model string) (err error) {
+	sizes := made.Objects
+	crop := []float64{float64(sizes.Crop.Width), float64(sizes.Crop.Height)}
+	for _, g := range r.Regions {
+		if g.Each == nil || r.Tool(g.Tool).Model.Name != model || sizes.Crop.Width == 0 {
+			continue
+		}
+		if g.Each.Size != sizes.Crop {
+			made.Recipe.YAML, err = recipe.SetObjectKey(made.Recipe.YAML, g.Name, "size_px", crop...)
+		}
+		if err == nil && sizes.MaxLength > 0 && g.Each.MaxLengthPx != sizes.MaxLength {
+			made.Recipe.YAML, err = recipe.SetObjectKey(made.Recipe.YAML, g.Name, "max_length_px", sizes.MaxLength)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: the sizes of the objects cannot be written into region %s (%s): "+
+				"give its key each size_px: [%g, %g] and max_length_px: %g, and teach again",
+				inspection.ErrRefused, g.Name, err.Error(), crop[0], crop[1], sizes.MaxLength)
+		}
+	}
+	return nil
 }
 
 // fitToFirstVersion adapts recipe r to a model that had no version yet. The thresholds stay, because they were not
@@ -263,6 +290,9 @@ func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) 
 	tools := slices.DeleteFunc(r.ModelTools(), func(tool string) bool {
 		if named != "" || len(r.Tools) == 0 { // Teaching explains why it refuses an imported model.
 			return tool != named
+		}
+		if r.Finds(tool) { // A detector that finds objects is never taught, even if it is still missing.
+			return true
 		}
 		m, err := d.Models.Get(r.Tool(tool).Model.Name, r.ModelOf(tool, v.Model).Version)
 		return err == nil && len(m.TrainingImages()) == 0

@@ -106,6 +106,9 @@ func fromScreenedImage(im worker.ScreenedImage) *assayv1.ScreenedImage {
 		Doubtful:     im.Doubtful,
 		SmallDefect:  im.SmallDefect,
 	}
+	if im.Object.W() > 0 {
+		m.Object = proto.FromBox(im.Object)
+	}
 	if im.Guess.W() > 0 {
 		m.Guess = proto.FromBox(im.Guess)
 		m.GuessOnBackground = im.GuessOnBackground

@@ -3,6 +3,7 @@ package learn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -51,8 +53,10 @@ func showsFailingClass(it inspection.TestItem, r *inspection.Recipe) bool {
 	classes := testset.ClassesOf(it, r)
 	return testset.HasFailingClass(it) ||
 		slices.ContainsFunc(testset.SortedRegions(r, it.Frame.View), func(g inspection.Region) bool {
+			fails := func(l inspection.ClassLabel) bool { return !r.Tool(g.Tool).Classifier.MayPass(g, l.Name) }
 			class, isLabelled := classes[g.Name]
-			return isLabelled && !r.Tool(g.Tool).Classifier.MayPass(g, class.Name)
+			return isLabelled && fails(inspection.ClassLabel{Name: class.Name}) ||
+				slices.ContainsFunc(testset.ObjectLabels(it, r, g.Name), fails)
 		})
 }
 
@@ -69,7 +73,7 @@ func chooseClassified(
 		name := cmp.Or(it.File, it.Serial, it.ID)
 		switch {
 		case len(testset.SortedRegions(r, it.Frame.View)) == 0:
-		case len(testset.ClassesOf(it, r)) == 0:
+		case len(testset.ClassesOf(it, r))+len(testset.AllObjectLabels(it, r)) == 0:
 			leftOut.add("no region has one of the classes", name)
 		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced:
 			leftOut.add("the whole image is not kept", name)
@@ -97,11 +101,15 @@ func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
 	var kept []worker.Example
 	for _, e := range t.New {
 		label := labels[e.Image][cmp.Or(e.Region, inspection.WholeImage)]
+		if e.Object > 0 {
+			label = objectClass(t, e, items[e.Image])
+		}
 		if class, isLabelled := all.ByNumber(label.Number); isLabelled {
 			g := regions[e.Region]
 			e.Origin = models.TrainingImage{
 				Result: e.Origin.Result,
 				Region: e.Region,
+				Object: e.Origin.Object,
 				Part:   e.Origin.Part,
 				Class:  class.Name,
 				Bad:    !t.For.Tool(g.Tool).Classifier.MayPass(g, label.Name),
@@ -112,14 +120,26 @@ func classifyExamples(t *worker.TrainTask, items []inspection.TestItem) {
 	t.New = kept
 }
 
-// limitExamples keeps at most `limit` examples of each class. It takes one crop from each image before it takes a
-// second, because crops of different images teach more than the cells of one tray.
-func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []worker.Example) {
+// limitExamples keeps at most `limit` examples of each class.
+func limitExamples(all []worker.Example, limit int, leftOut omissions) []worker.Example {
+	return takeInTurns(all, limit, func(e worker.Example) string { return e.Origin.Class }, func(e worker.Example) {
+		leftOut.add(fmt.Sprintf("a class takes at most %d examples", limit), e.Key())
+	})
+}
+
+// takeInTurns keeps at most `limit` examples of each group, and passes the others to `drop`. It takes one crop from each
+// image before it takes a second, because crops of different images teach more than the cells of one tray.
+func takeInTurns(
+	all []worker.Example,
+	limit int,
+	groupOf func(worker.Example) string,
+	drop func(worker.Example),
+) (kept []worker.Example) {
 	turns := make([]int, len(all))
 	order := make([]int, len(all))
 	seen := map[[2]string]int{}
 	for i, e := range all {
-		key := [2]string{string(e.ID), e.Origin.Class}
+		key := [2]string{string(e.ID), groupOf(e)}
 		seen[key]++
 		turns[i] = seen[key]
 		order[i] = i
@@ -128,14 +148,14 @@ func limitExamples(all []worker.Example, limit int, leftOut omissions) (kept []w
 	taken := map[string]int{}
 	fits := make([]bool, len(all))
 	for _, i := range order {
-		taken[all[i].Origin.Class]++
-		fits[i] = taken[all[i].Origin.Class] <= limit
+		taken[groupOf(all[i])]++
+		fits[i] = taken[groupOf(all[i])] <= limit
 	}
 	for i, e := range all {
 		if fits[i] {
 			kept = append(kept, e)
 		} else {
-			leftOut.add(fmt.Sprintf("a class takes at most %d examples", limit), e.Key())
+			drop(e)
 		}
 	}
 	return kept
@@ -156,10 +176,19 @@ func (s *Service) trainClassifier(
 		return out, trained, err
 	}
 	images := s.addExamples(&task, req)
+	objects, err := s.splitIntoObjects(ctx, &task, req, images)
+	if err != nil {
+		return out, trained, err
+	}
 	classifyExamples(&task, req.items)
-	leftOut := omissions{}
+	leftOut := objects.leftOut
 	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
-	if trained, err = s.trainFirst(ctx, task, images, nil); err != nil {
+	out.Objects = ObjectSizes{fitCrops(&task, req), longestGood(task, func(int) bool { return true })}
+	trained, err = s.trainFirst(ctx, task, images, nil)
+	if errors.Is(err, inspection.ErrInvalid) {
+		err = withOmissions(err, leftOut.notes())
+	}
+	if err != nil {
 		return out, trained, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(trained.Sorted.Skipped)) {
@@ -187,12 +216,16 @@ func classReport(t worker.TrainTask, sorted worker.Sorted, items []inspection.Te
 		if answer == inspection.ClassUnsure {
 			answer = ""
 		}
-		report.Examples = append(report.Examples, &assayv1.ClassExample{
+		example := &assayv1.ClassExample{
 			Item:   items[e.Image].ID,
 			Region: cmp.Or(e.Region, inspection.WholeImage),
 			Label:  e.Origin.Class,
 			Answer: answer,
-		})
+		}
+		if e.Object > 0 {
+			example.Object = proto.FromBox(e.Origin.ObjectBox())
+		}
+		report.Examples = append(report.Examples, example)
 	}
 	return report
 }

@@ -41,6 +41,8 @@ type choice struct {
 	// learned has the keys of the images and parts that the versions to be replaced have learned, and byEngineer has
 	// those that came from no decision.
 	learned, byEngineer map[string]bool
+	// learnedObjects has the boxes of the objects that those versions have learned as good, by their frame.
+	learnedObjects map[inspection.ResultID][]inspection.Box
 	// unaccepted has the IDs of the outliers that those versions have learned, but that nobody has accepted.
 	unaccepted []string
 }
@@ -77,6 +79,7 @@ func (s *Service) withCollection(
 	earlier []*models.Model,
 ) (notes []string, err error) {
 	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
+	c.learnedObjects = map[inspection.ResultID][]inspection.Box{}
 	for _, m := range earlier {
 		if !s.wasActive(m.Ref) {
 			c.unaccepted = append(c.unaccepted, m.Manifest.Training.Outliers...)
@@ -85,6 +88,8 @@ func (s *Service) withCollection(
 			addKeys(c.learned, TrainingKeys(im))
 			if len(im.Operators) == 0 {
 				addKeys(c.byEngineer, TrainingKeys(im))
+			} else if len(im.Object) > 0 && !im.Defective() {
+				c.learnedObjects[im.Result] = append(c.learnedObjects[im.Result], im.ObjectBox())
 			}
 		}
 	}

@@ -59,9 +59,11 @@ func (s *Service) trainAndCompare(
 	if len(views) == 0 {
 		views = []string{""}
 	}
+	ownRuns := task.ExtraRuns
 	for _, view := range views {
-		c.ownRuns += float64(len(regionsOf(r, task.Model, view))) / float64(teach.RunsPerPart(r))
+		ownRuns += len(regionsOf(r, task.Model, view))
 	}
+	c.ownRuns = float64(ownRuns) / float64(teach.RunsPerPart(r)+task.ExtraRuns)
 	bad := slices.DeleteFunc(slices.Clone(req.choice.labels.items), func(it inspection.TestItem) bool {
 		return it.Kind.Truth() != inspection.TruthDefective
 	})
@@ -75,6 +77,9 @@ func (s *Service) trainAndCompare(
 		return out, trained, err
 	}
 	images = s.addFramesToScore(c, bad, images)
+	if err := s.findObjects(ctx, &c.task, req, c.task.ForChooser, images); err != nil {
+		return out, trained, err
+	}
 	if trained, err = s.trainFirst(ctx, c.task, images, c.threshold); err != nil {
 		return out, trained, err
 	}

@@ -25,7 +25,8 @@ type lineFrame struct {
 	called bool     // called is true if the frame or region was flagged when it was inspected.
 	good   bool     // good is true if an operator has judged the frame or region good.
 	// scored is false if the image is not kept, or if the part is left out to stay within maxScored.
-	scored bool
+	scored  bool
+	objects int // objects is the number of objects, if the region stands for each object.
 }
 
 // linePart is one run of a production part that has no confirmed defect.
@@ -66,7 +67,11 @@ func (s *Service) sampleLine(ctx context.Context, p product, r *inspection.Recip
 		return p.score
 	}
 	slices.SortStableFunc(parts, func(a, b linePart) int { return cmp.Compare(rank(a), rank(b)) })
-	step := 1 + len(scoredFrames(parts))/maxScored
+	crops := 0
+	for _, f := range scoredFrames(parts) {
+		crops += max(f.objects, 1)
+	}
+	step := 1 + crops/maxScored
 	for i, part := range parts {
 		for k := range part.frames {
 			part.frames[k].scored = part.frames[k].scored && (part.called || i%step == 0)
@@ -119,6 +124,7 @@ func (s *Service) lineParts(results []inspection.Result, p product, r *inspectio
 				func(g inspection.RegionResult) bool { return g.Name == region },
 			); k >= 0 {
 				own.called = j.Regions[k].Verdict != inspection.Pass
+				own.objects = len(j.Regions[k].Objects)
 				own.good = decided.IsGoodFor(j.Regions[k].Tool)
 			}
 			part.add(own, j.Defects)

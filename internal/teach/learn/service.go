@@ -69,6 +69,8 @@ type Deps struct {
 	Backbone func() ([]byte, error)
 	// IsSharedSerial reports whether a serial at a station stands for many parts, as that of a carrier does.
 	IsSharedSerial func(at inspection.FrameKey, serial string) bool
+	// NewObjectFinder is inference.NewObjectFinder for the node's own engine.
+	NewObjectFinder func(ctx context.Context, r *inspection.Recipe, region string) (ObjectFinder, error)
 
 	Results  Results
 	Images   testset.Images

@@ -60,6 +60,9 @@ func (s *Service) Teach(ctx context.Context, r *inspection.Recipe, req Request) 
 		isNew, r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, teach.RunsPerPart(r),
 		classesOf(r, req.Name),
 	}
+	if slices.ContainsFunc(r.Regions, func(g inspection.Region) bool { return g.Each != nil }) {
+		settings = append(settings, r.Digest, req.Versions) // The finder's settings decide what is taught.
+	}
 	for _, it := range req.items {
 		settings = append(settings, req.choice.regions(it, r, req.Name), it.Frame.View, it.Frame.Reference)
 	}
@@ -150,30 +153,46 @@ func (s *Service) trainSurface(
 		return out, trained, err
 	}
 	images := s.addExamples(&task, req)
+	objects, err := s.splitIntoObjects(ctx, &task, req, images)
+	if err != nil {
+		return out, trained, err
+	}
+	leftOut := objects.leftOut
+	if len(task.Objects) > 0 {
+		why := fmt.Sprintf("a model takes at most %d crops", models.MaxTrainingImages)
+		task.New = takeInTurns(task.New, models.MaxTrainingImages, func(worker.Example) string { return "" },
+			func(e worker.Example) { leftOut.add(why, e.Key()) })
+	}
 	if err := teach.CheckCrops(len(req.items), len(task.New)); err != nil {
 		return out, trained, err
 	}
+	crop := fitCrops(&task, req)
 	if p, ok := s.product(req.Name); ok && p.recipes[r.Name] != nil && !req.DryRun {
 		out, trained, err = s.trainAndCompare(ctx, p, task, images, req)
 	} else {
 		trained, err = s.trainFirst(ctx, task, images, nil)
 	}
+	if errors.Is(err, inspection.ErrInvalid) {
+		err = withOmissions(err, leftOut.notes())
+	}
 	if err != nil {
 		return out, trained, err
 	}
+	out.Objects = ObjectSizes{crop, longestGood(task, func(i int) bool { return trained.Screened[i].Learned })}
 	out.Outliers = newOutliers(req, task.New, trained.Outliers)
 	out.Images = trained.Screened
 	for i := range out.Images { // No client can place the heatmap of a crop, and 1,500 of them would be large.
 		out.Images[i].Heat = nil
 		out.Images[i].HeatWidth = 0
 	}
-	leftOut := omissions{}
 	for i, it := range req.items {
-		if !isLearned(out.Images, i) {
+		if !isLearned(out.Images, i) && !objects.isExplained[i] {
 			leftOut.add("the image is unusable or unlike the others, or its defect has no box", it.Name())
 		}
 	}
 	out.Notes = append(out.Notes, leftOut.notes()...)
+	out.Images = slices.Concat(out.Images, objects.shown)
+	slices.SortStableFunc(out.Images, func(a, b worker.ScreenedImage) int { return a.Image - b.Image })
 	return out, trained, nil
 }
 
@@ -192,13 +211,13 @@ func newOutliers(req Request, examples []worker.Example, outliers []string) (ids
 }
 
 // isLearned reports whether training has used an image. A good image counts only with all its crops, because a crop
-// that was left out may really show a defect or a missing part.
+// that was left out may really show a defect or a missing part. Objects are separate parts, so one of them is enough.
 func isLearned(screened []worker.ScreenedImage, index int) (learned bool) {
 	for _, crop := range screened {
 		if crop.Image != index {
 			continue
 		}
-		if !crop.Learned && !crop.Defective {
+		if !crop.Learned && !crop.Defective && crop.Object == (inspection.Box{}) {
 			return false
 		}
 		learned = learned || crop.Learned

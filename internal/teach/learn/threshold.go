@@ -180,7 +180,10 @@ func (c *comparison) goodScores(
 			continue
 		}
 		for _, key := range TrainingKeys(e.Origin) {
-			heldOut[place{key, e.Region}] = score
+			// A region that stands for each object has the highest score of its objects.
+			if at := (place{key, e.Region}); e.Object == 0 || score > heldOut[at] {
+				heldOut[at] = score
+			}
 		}
 		if part := c.task.Parts[e.Key()]; !e.Origin.Added {
 			byPart[part] = max(byPart[part], score)

@@ -26,6 +26,9 @@ type Request struct {
 	// AcceptOutliers and AcceptEscapes accept the warnings Taught.Outliers and Taught.Comparison.MissedHeldOut. The new
 	// version records each warning that is not accepted, so that the gate can object to it.
 	AcceptOutliers, AcceptEscapes bool
+	// Versions names the versions that a draft would give to the recipe's other models, such as a detector that finds
+	// the objects. The active versions are the default.
+	Versions []inspection.ModelSelector
 	// Unsaved is true if the recipe comes from the editor or from a file.
 	Unsaved bool
 	// Base is the version on which the request builds, for example that of a draft. It may be nil.
@@ -60,6 +63,8 @@ type Taught struct {
 	Classes *assayv1.ClassReport
 	// Limits has the range of brightness that admits all examples. It is set only for a classifier of whole images.
 	Limits inspection.ImageLimits
+	// Objects has the sizes that the recipe needs with the new version. It is zero unless the model checks objects.
+	Objects ObjectSizes
 	// Changes has the thresholds that the recipe needs with the new version.
 	Changes []inspection.RuleChange
 	// RejectNotes says what becomes of the verdict FAIL with those thresholds. See Service.RejectNotes.

@@ -27,7 +27,7 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg teach.Config, image
 		Grade:       t.Grade,
 		Backbone:    t.Backbone,
 		Side:        t.Side,
-		RunsPerPart: teach.RunsPerPart(t.For),
+		RunsPerPart: teach.RunsPerPart(t.For) + t.ExtraRuns,
 		Progress:    func(done, total int) { t.OnProgress(Progress{Done: done, Total: total}) },
 	}
 	origins := map[string]models.TrainingImage{}

@@ -25,7 +25,7 @@ type cutState struct {
 	recent []frameCrops
 }
 
-// frameCrops contains the crops of one frame, by region. They are computed on first use.
+// frameCrops contains the crops of one frame, by Frame.Key. They are computed on first use.
 type frameCrops struct {
 	first Frame // first names the frame, and the first of the regions.
 	crops func() (map[string]inspection.Image, error)
@@ -51,11 +51,13 @@ func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspecti
 	t.cuts.mu.Lock()
 	defer t.cuts.mu.Unlock()
 	p := t.placements[e.Key()]
-	return crops[e.Region], boxesInCrop(boxes, p.pose, p.area), nil
+	return crops[e.Key()], boxesInCrop(boxes, p.pose, p.area), nil
 }
 
-// cropsOf returns the crops of f's region and, if the region belongs to a grid, of the grid's other regions.
+// cropsOf returns the crops of f's region and, if the region belongs to a grid, of the grid's other regions. For an
+// object, it returns the crops of all objects of its region.
 func (t *TrainTask) cropsOf(ctx context.Context, r *inspection.Recipe, f Frame, images Source) (frameCrops, error) {
+	f = f.WholeRegion()
 	own := t.regionOf(f)
 	if own.Name != f.Region {
 		return frameCrops{}, fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, f.Region)
@@ -78,6 +80,9 @@ func (t *TrainTask) cropsOf(ctx context.Context, r *inspection.Recipe, f Frame, 
 		s.recent = slices.Delete(s.recent, 0, 1)
 	}
 	cut := frameCrops{f, sync.OnceValues(func() (map[string]inspection.Image, error) {
+		if own.Each != nil {
+			return t.cutObjects(ctx, r, f, images)
+		}
 		return t.cutFrame(ctx, r, f, regions, images)
 	})}
 	s.recent = append(s.recent, cut)
@@ -104,7 +109,7 @@ func (t *TrainTask) cutFrame(
 	}
 	t.cuts.mu.Lock()
 	defer t.cuts.mu.Unlock()
-	byRegion := map[string]inspection.Image{}
+	byKey := map[string]inspection.Image{}
 	for i, crop := range crops {
 		size, err := imaging.ReadHeader(crop, imaging.Limits{})
 		if err != nil {
@@ -116,9 +121,9 @@ func (t *TrainTask) cutFrame(
 			area = area.Add(areas[i].Min)
 		}
 		t.placements[f.Key()] = placement{pose, area}
-		byRegion[f.Region] = crop
+		byKey[f.Key()] = crop
 	}
-	return byRegion, nil
+	return byKey, nil
 }
 
 // regionOf looks up f.Region in the frame's recipe. It returns the zero value if there is no such region.

@@ -80,6 +80,7 @@ func (t *TrainTask) firstRequest(req teach.Request, set trainingSet) teach.Reque
 	req.ReviewShare = t.ReviewShare
 	if t.For != nil {
 		req = req.ForRecipe(t.For, t.Model)
+		req.RunsPerPart += t.ExtraRuns
 	}
 	req.Defects = t.markedDefects(req.Defects, set)
 	// ScreenOnly only looks for problems in the images, so skip the slow steps. The grade standard is the faster
@@ -106,6 +107,10 @@ func (t *TrainTask) markedDefects(all []teach.DefectImage, set trainingSet) (mar
 	}
 	for _, d := range all {
 		e := examples[d.Name]
+		if e.Object > 0 { // The caller has given only the marked objects, each with its own boxes.
+			marked = append(marked, d)
+			continue
+		}
 		boxes := models.Boxes(e.Origin.Defects)
 		if p, isCrop := t.placements[d.Name]; isCrop {
 			d.Boxes = p.marks(boxes)
@@ -151,7 +156,7 @@ func (t *TrainTask) describeInput(m *teach.Model, out *Trained) error {
 	r.MaxAngleDeg = out.Alignment.AngleLimit()
 	r.Painted = out.Alignment.Reference.PaintBackground ||
 		t.For != nil && t.For.PaintsFor(t.regionOf(t.New[0].Frame).Tool)
-	seesBackground := !out.Alignment.Crops() && !r.Painted
+	seesBackground := !out.Alignment.Crops() && !r.Painted && len(t.Objects) == 0
 	var background teach.Background
 	if seesBackground || len(m.Defects) > 0 { // The analysis reads every image, so it runs only if its result is used.
 		background = m.Background()
@@ -200,6 +205,7 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 	for _, e := range t.New {
 		im := byName[e.Key()]
 		im.Image = e.Image
+		im.Object = e.Origin.ObjectBox()
 		im.Defective = e.Origin.Defective()
 		images = append(images, im)
 	}

@@ -61,7 +61,7 @@ func screen(m *teach.Model, set trainingSet) map[string]ScreenedImage {
 		warn(WarnWouldPass, p.Excluded && p.Score < 0.5)
 		warn(WarnSamePart, samePart[i])
 		warn(WarnOtherLight, light[i])
-		warn(WarnAnotherSize, frame != m.Frames[0])
+		warn(WarnAnotherSize, frame != m.Frames[0] && len(set.origins[p.Name].Object) == 0)
 		byName[p.Name] = im
 	}
 	return byName
@@ -130,12 +130,14 @@ type ScreenedImage struct {
 	Detail    string    // Detail gives the reason if the image could not be used.
 	Heat      []float32 // Heat is a map of anomaly scores that covers the whole image, in rows of HeatWidth values.
 	HeatWidth int
-	Image     int // Image is the index of the original image in the user's request.
+	Image     int            // Image is the index of the original image in the user's request.
+	Object    inspection.Box // Object is the box of the object that is meant, in pixels of the frame. It may be zero.
 	Defective bool
 	Misjudged bool           // Misjudged is true if the model flags this good image, or misses this bad part.
 	Guess     inspection.Box // Guess is where the model locates a bad part's defect, in pixels of the frame.
 
-	Guard inspection.ProblemCode // Guard is set if one of the locator's guards has refused the image.
+	// Guard is set if one of the locator's guards has refused the image, or if an object is left out.
+	Guard inspection.ProblemCode
 
 	GuessOnBackground bool // GuessOnBackground is true if the box in Guess lies mostly outside the part.
 	Doubtful          bool // Doubtful is true if the image's score suggests that its label is wrong.

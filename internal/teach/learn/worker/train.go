@@ -52,6 +52,10 @@ type TrainTask struct {
 	For *inspection.Recipe
 	// Classes is set to teach a classifier instead of a surface model. Origin.Class then names each example's class.
 	Classes []inspection.SortClass
+	// Objects has an entry for each frame whose region stands for each object. The key is Frame.Key, without an object.
+	Objects map[string]FoundObjects
+	// ExtraRuns is the number of model runs that the objects of a typical part add to teach.RunsPerPart.
+	ExtraRuns int
 
 	cuts *cutState
 	// placements records where each cropped image lies in its frame. It is keyed by Frame.Key.
@@ -64,12 +68,17 @@ type Frame struct {
 	ID                      inspection.ResultID
 	Region                  string // Region is empty if the whole frame is meant.
 	Recipe, View, Reference string
+	// Object is the number of one of the region's FoundObjects, from 1. It is 0 if the whole region is meant.
+	Object int
 }
 
-// Key identifies the frame and its region.
+// Key identifies the frame, its region and its object.
 func (f Frame) Key() string {
-	if f.Region == "" {
+	switch {
+	case f.Region == "":
 		return string(f.ID)
+	case f.Object > 0:
+		return fmt.Sprintf("%s/%s#%d", f.ID, f.Region, f.Object)
 	}
 	return string(f.ID) + "/" + f.Region
 }
@@ -88,7 +97,7 @@ type Example struct {
 type Draft struct {
 	Validation teach.Validation
 	// Scores contains the model's raw scores, before any recipe rules. It covers the defective training images and the
-	// frames in TrainTask.ForChooser.
+	// frames in TrainTask.ForChooser. A region that stands for each object has the highest score of its objects.
 	Scores map[string]float64
 }
 
@@ -253,8 +262,12 @@ func (t *TrainTask) chooseThreshold(
 	out *Trained,
 ) error {
 	scores := map[string]float64{}
+	regionOf := map[string]string{}
+	for _, e := range t.New {
+		regionOf[e.Key()] = e.WholeRegion().Key()
+	}
 	for _, defect := range m.Defects {
-		scores[defect.Name] = defect.Score
+		scores[regionOf[defect.Name]] = max(scores[regionOf[defect.Name]], defect.Score)
 	}
 	if err := t.scoreForChooser(ctx, cfg, m, images, scores); err != nil {
 		return fmt.Errorf("score the new version: %w", err)
@@ -286,10 +299,12 @@ func (s trainingSet) skip(name string, why error) {
 func (t *TrainTask) scoreForChooser(
 	ctx context.Context, cfg teach.Config, m *teach.Model, images Source, scores map[string]float64,
 ) error {
-	frames := slices.DeleteFunc(slices.Clone(t.ForChooser), func(f Frame) bool {
-		_, known := scores[f.Key()]
-		return known
-	})
+	var frames []Frame
+	for _, f := range t.ForChooser {
+		if _, known := scores[f.Key()]; !known {
+			frames = append(frames, t.cropsToScore(f)...)
+		}
+	}
 	if len(frames) == 0 {
 		return nil
 	}
@@ -298,8 +313,8 @@ func (t *TrainTask) scoreForChooser(
 		return im, models.CellOf(t.regionOf(frames[i])), err
 	})
 	for i, score := range all {
-		if score != inspection.NoScore {
-			scores[frames[i].Key()] = score
+		if key := frames[i].WholeRegion().Key(); score != inspection.NoScore {
+			scores[key] = max(scores[key], score)
 		}
 	}
 	return err
