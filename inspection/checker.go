@@ -145,6 +145,8 @@ type ToolResult struct {
 	// Edges and Warning are for display only and do not affect the verdict. See RegionResult.
 	Edges   []Edge
 	Warning string
+	// ClassEvidence is set if a classifier has flagged the region. It is for display only.
+	ClassEvidence *ClassEvidence
 }
 
 // Edge is a straight edge or a circle that a tool has found, in px of the frame.

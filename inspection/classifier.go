@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -48,6 +49,41 @@ type SortClass struct {
 type SortAnswer struct {
 	Number int  // Number is the SortClass.Number of the class with the highest score.
 	Clear  bool // Clear is true if the image passed the model's tests for ClassUnsure.
+	// Reason names the test that objects most strongly. It is empty if Clear is true.
+	Reason UnsureReason
+	// RunnersUp contains the numbers of the classes with the next highest scores, in descending order of score. Classes
+	// that scored 0 are left out, so the last entries may be 0.
+	RunnersUp [2]int
+}
+
+// UnsureReason says why a classifier's answer is unsure. The values are part of the API: never rename one.
+type UnsureReason string
+
+// A taught model can give further reasons, which models.UnsureReasons lists.
+const (
+	UnsureClose      UnsureReason = "close"      // two classes have similar scores
+	UnsureUnfamiliar UnsureReason = "unfamiliar" // the image shows something that no example of the class shows
+	UnsureUnlisted   UnsureReason = "unlisted"   // the model's answer is a class that the recipe does not list
+)
+
+// ClassEvidence helps an operator to give a class to a region that a classifier has flagged.
+type ClassEvidence struct {
+	// Likeliest contains the numbers of up to three of the recipe's classes, in descending order of score.
+	Likeliest []int        `json:"likeliest,omitempty"`
+	Unsure    UnsureReason `json:"unsure,omitempty"` // Unsure is empty if the answer was clear.
+}
+
+// evidence returns the ClassEvidence of an answer.
+func (s *ClassifierRules) evidence(answer SortAnswer) *ClassEvidence {
+	e := &ClassEvidence{Unsure: answer.Reason}
+	for _, number := range [...]int{answer.Number, answer.RunnersUp[0], answer.RunnersUp[1]} {
+		if _, listed := s.ByNumber(number); listed {
+			e.Likeliest = append(e.Likeliest, number)
+		} else if number == answer.Number {
+			e.Unsure = cmp.Or(e.Unsure, UnsureUnlisted)
+		}
+	}
+	return e
 }
 
 // ValidClassName checks the name of a SortClass. The error wraps ErrInvalid.
@@ -123,6 +159,7 @@ func (s *ClassifierRules) judge(g Region, answer SortAnswer) (result ToolResult)
 	}
 	if isUnsure || !s.MayPass(g, class.Name) {
 		result.Defects = []RegionDefect{defect}
+		result.ClassEvidence = s.evidence(answer)
 	}
 	return result
 }
@@ -139,6 +176,7 @@ func (c *evaluation) sortWholeImage(o Observation) {
 	}
 	c.callPlaces(result)
 	g := RegionResult{Name: WholeImage, Box: c.regionBox(), Crop: c.regionBox(), Verdict: Pass, Values: result.Values}
+	g.ClassEvidence = result.ClassEvidence
 	for _, d := range c.called {
 		g.Verdict = d.Verdict
 		g.Score = d.Score

@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,6 +46,9 @@ type Disposition struct {
 	Of    string `json:"of,omitempty"`
 	Class string `json:"class,omitempty"` // Class is the defect class that the operator chose from the recipe.
 	Code  string `json:"code,omitempty"`  // the plant's defect code for Class
+	// ClassNumber is set if the operator gave a class to the region of a classifier's defect. Class is then the name of
+	// that class. Kind is FalseCall if the class passes in the region, and RealDefect if it does not (ADR 0179).
+	ClassNumber int `json:"class_number,omitempty"`
 	// Box is where the operator marked a missed defect, in frame pixels. It is zero if no box was drawn.
 	Box Box `json:"box,omitzero"`
 	// Blind is true if the operator decided without seeing the model's output.
@@ -92,7 +96,19 @@ func (d Disposition) Validate() error {
 		return fmt.Errorf("%w: kind %s with withdrawn_id %q: set it for withdrawn, and for no other kind",
 			ErrInvalid, d.Kind, d.Of)
 	}
-	return d.validateBox()
+	return cmp.Or(d.validateBox(), d.validateClassNumber())
+}
+
+func (d Disposition) validateClassNumber() error {
+	switch {
+	case d.ClassNumber == 0:
+	case d.Kind != RealDefect && d.Kind != FalseCall:
+		return fmt.Errorf("%w: %s has a class_number: only real and false_call may have one", ErrInvalid, d.Kind)
+	case d.ClassNumber < 0 || d.ClassNumber > MaxClassNumber || d.Class == "":
+		return fmt.Errorf("%w: class %q has the number %d: give the name and the number that the recipe lists",
+			ErrInvalid, d.Class, d.ClassNumber)
+	}
+	return nil
 }
 
 func (d Disposition) validateBox() error {

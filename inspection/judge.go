@@ -143,6 +143,8 @@ type evaluation struct {
 	values  []Value
 	edges   []Edge
 	warning string
+	// classEvidence has the same meaning as in [RegionResult].
+	classEvidence *ClassEvidence
 }
 
 // checkImageFacts checks the image against the recipe's limits. The comparisons are negated so that a NaN limit fails

@@ -142,6 +142,8 @@ func (c *evaluation) regionResult() RegionResult {
 		Edges:   c.edges,
 		Warning: c.warning,
 		Cause:   c.cause(),
+
+		ClassEvidence: c.classEvidence,
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -223,6 +225,7 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 	}
 	c.edges = result.Edges
 	c.warning = result.Warning
+	c.classEvidence = result.ClassEvidence
 	for _, v := range result.Values {
 		if !v.isValid() {
 			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)

@@ -60,10 +60,10 @@ func SummarizePart(frames []Result, recipe *Recipe, recipeOf func(RecipeRef) *Re
 		summary.addValues(&frame)
 		// Each judgement of a frame lists the same defects again, so take the highest count rather than the sum.
 		called := 0
-		for _, j := range frame.Judgements {
+		for i, j := range frame.Judgements {
 			summary.addSerial(&j)
 			if frame.Effective.Verdict != Pass && j.Kind.Counts() {
-				summary.addDefects(&j, recipeOf(j.Recipe))
+				summary.addDefects(&j, frame.withDecidedDefects(i), recipeOf(j.Recipe))
 				summary.addCause(&j)
 				called = max(called, len(j.Called()))
 			}
@@ -106,6 +106,9 @@ type PartValue struct {
 func (s *PartSummary) addValues(r *Result) {
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
+			if v.Name == ValueAutomaticClass {
+				continue // A PLC must not sort by a class that is known to be wrong.
+			}
 			if s.Values = cmp.Or(s.Values, new([]PartValue)); len(*s.Values) < MaxPartValues {
 				v.Text = TruncateDetail(v.Text)
 				*s.Values = append(*s.Values, PartValue{r.Frame.View, g.Name, v})
@@ -114,10 +117,10 @@ func (s *PartSummary) addValues(r *Result) {
 	}
 }
 
-// addDefects merges j's defects into s, which keeps the worst defect and the set of failed tools. r is the recipe that
-// produced j, or nil if unknown.
-func (s *PartSummary) addDefects(j *Judgement, r *Recipe) {
-	for _, d := range j.Called() {
+// addDefects merges j's called defects into s, which keeps the worst defect and the set of failed tools. r is the recipe
+// that produced j, or nil if unknown.
+func (s *PartSummary) addDefects(j *Judgement, called []Defect, r *Recipe) {
+	for _, d := range called {
 		s.FailedTools |= r.toolMask(d.Tool)
 		if w := s.Worst; w == nil || cmp.Or(cmp.Compare(d.Severity, w.Severity), cmp.Compare(d.Score, w.Score)) > 0 {
 			s.Class = d.Class

@@ -50,6 +50,7 @@ type PLCValue struct {
 //
 // A value is valid only if exactly one usable frame measured it. If the frames could not be matched to the PLC's
 // request, for example after a double trigger, they might show a neighbouring part, and so no value is valid.
+// The number of a class that an operator has dismissed or changed is not valid either.
 func (r *Recipe) PLCValuesOf(frames []Result) (values [MaxPLCValues]PLCValue) {
 	if r == nil {
 		return values
@@ -79,7 +80,7 @@ func (v ValueRef) measurements(frames []Result) (found []Value) {
 		if !usable || v.View != "" && v.View != frames[i].Frame.View {
 			continue
 		}
-		for _, g := range j.Regions {
+		for _, g := range frames[i].withDecidedClasses(j.Regions) {
 			for _, value := range g.Values {
 				if g.Name == v.Region && value.Name == v.Value && value.Number != nil {
 					found = append(found, value)

@@ -75,6 +75,9 @@ type TestItem struct {
 	Boxes   []Box // the confirmed and missed defects, in frame pixels; may be empty
 	Decided DecidedCalls
 	Classes []ClassLabel // the classes that an engineer has given to regions, sorted by region
+	// Proposed has the classes that operators have given in review. No model learns them, and no test counts them,
+	// until an engineer has copied them to Classes.
+	Proposed []ClassLabel
 
 	Use ImageUse
 	// Serial identifies the physical part, and may be empty. Unlike Frame.Serial, it may have been read from the image.

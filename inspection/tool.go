@@ -155,6 +155,8 @@ type RegionResult struct {
 	Warning string `json:"warning,omitempty"`
 	// Cause says why this region could not be judged. It is zero if the cause lies in the whole image.
 	Cause Problem `json:"cause,omitzero"`
+	// ClassEvidence is nil unless a classifier has flagged the region.
+	ClassEvidence *ClassEvidence `json:"class_evidence,omitempty"`
 }
 
 // Box returns the smallest box around the region.

@@ -85,10 +85,13 @@ func (v Value) String() string {
 // MeasuredRegions returns the frame's measurements, by region. They come from the first judgement that has regions,
 // ignoring two kinds: later re-inspections of the stored image, and judgements of a frozen (repeated) image, which
 // shows an earlier part.
+//
+// If an operator has overruled a region's class, the value ValueClass is the result of DecidedClass, ValueAutomaticClass
+// is the classifier's answer, and ValueClassNumber is absent.
 func (r *Result) MeasuredRegions() []RegionResult {
 	for _, j := range r.Judgements {
 		if j.Kind.Counts() && !j.Frozen() && len(j.Regions) > 0 {
-			return j.Regions
+			return r.withDecidedClasses(j.Regions)
 		}
 	}
 	return nil

@@ -1574,7 +1574,7 @@ paths:
     get:
       tags:
         - Images
-      description: Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input.
+      description: Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input. For a classifier, it is an example of one class.
       operationId: getTaughtImageView
       parameters:
         - name: id
@@ -1585,7 +1585,7 @@ paths:
             type: string
         - name: key
           in: path
-          description: The training image's key, as returned by GET /v1/results/{id}/taught.
+          description: The training image's key, as returned by GET /v1/results/{id}/taught. The key class-NUMBER-TOOL selects an example of a classifier's class. Leave TOOL empty if the recipe has no tools, as in "class-2-".
           required: true
           schema:
             type: string
@@ -10941,6 +10941,22 @@ components:
         - granted
         - claim
         - result
+    ClassEvidence:
+      type: object
+      properties:
+        likeliest:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: The numbers of up to three of the recipe's classes, the likeliest first.
+        unsure:
+          type: string
+          description: Why the answer is unsure, or empty if it is clear. It is "close" if two classes have similar scores, and "unlisted" if the recipe lacks the model's answer. "missing", "unfamiliar", "colour" and "exposure" say how the image differs from the examples of the likeliest class.
+      description: What helps an operator to give a class to a region that a classifier has flagged.
+      required:
+        - likeliest
+        - unsure
     ClassExample:
       type: object
       properties:
@@ -12096,6 +12112,10 @@ components:
         bulkId:
           type: string
           description: Set if the operator decided many frames at once, and identifies that bulk decision. Such a decision sets the verdict, but is not used for training.
+        classNumber:
+          type: integer
+          description: The number of the class that the operator gave to a classifier's region, or 0. `class` contains that class's name.
+          format: int32
       description: An operator's decision on a result. If two decisions concern the same defect or frame, the one recorded later applies.
       required:
         - kind
@@ -12112,6 +12132,7 @@ components:
         - blind
         - revision
         - bulkId
+        - classNumber
     DispositionKind:
       description: |-
         What an operator decided, and about what.
@@ -15237,7 +15258,7 @@ components:
           type: string
           description: Required idempotency key of up to 256 bytes, such as a random UUID.
         kind:
-          description: Required.
+          description: Required, unless class_number is set.
           allOf:
             - $ref: '#/components/schemas/DispositionKind'
         judgement:
@@ -15271,6 +15292,10 @@ components:
           description: The revision of the result that the operator saw. For RecordPartDispositions, give the part's revision instead. The call returns ABORTED if the revision is out of date. The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns ABORTED.
           pattern: ^-?[0-9]+$
           example: "17"
+        classNumber:
+          type: integer
+          description: 'Gives this class to the region in which a classifier has called the defect. The class''s rule then decides the defect: the node records FALSE_CALL if the class passes in the region, and REAL if it does not. No other defect changes. `kind` and `class` may be left out, and the call returns INVALID_ARGUMENT if they contradict the recipe. To say that the region shows none of the classes, send REAL with the class "no_class" and without a number.'
+          format: int32
       description: An operator's decision that is to be recorded.
       required:
         - id
@@ -16620,6 +16645,11 @@ components:
           items:
             type: string
           description: The names of the classes into which the recipe's classifiers sort.
+        sort:
+          type: array
+          items:
+            $ref: '#/components/schemas/SortClass'
+          description: The classes of a recipe that sorts the whole image, in the recipe's order.
       description: One recipe at its current revision.
       required:
         - ref
@@ -16644,6 +16674,7 @@ components:
         - number
         - ejectOnly
         - classifierClasses
+        - sort
     RecipeProblem:
       type: object
       properties:
@@ -16935,6 +16966,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Why this region could not be judged. Absent if the cause lies in the whole image.
+        classEvidence:
+          allOf:
+            - $ref: '#/components/schemas/ClassEvidence'
+          description: Absent unless a classifier has flagged the region.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -18548,6 +18583,23 @@ components:
         - role
         - points
         - label
+    SortClass:
+      type: object
+      properties:
+        name:
+          type: string
+        number:
+          type: integer
+          description: The number that identifies the class to the model and to a PLC.
+          format: int32
+        pass:
+          type: boolean
+          description: True if the class passes in a region that demands no particular class.
+      description: One class of a taught classifier.
+      required:
+        - name
+        - number
+        - pass
     Source:
       description: |-
         The origin of a verdict.
@@ -19931,6 +19983,11 @@ components:
           items:
             $ref: '#/components/schemas/ClassLabel'
           description: The classes that an engineer has given to the image's regions.
+        proposedClasses:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassLabel'
+          description: The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems.
       required:
         - id
         - kind
@@ -19950,6 +20007,7 @@ components:
         - at
         - use
         - classes
+        - proposedClasses
     TestKind:
       description: |-
         Why an image is in a test set.
@@ -20255,6 +20313,11 @@ components:
           items:
             type: string
           description: The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
+        sort:
+          type: array
+          items:
+            $ref: '#/components/schemas/SortClass'
+          description: The classes of a taught classifier, in the recipe's order. Empty for any other tool.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -20266,6 +20329,7 @@ components:
         - faults
         - namedValues
         - numberNames
+        - sort
     ToolValue:
       type: object
       properties:

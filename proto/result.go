@@ -159,6 +159,7 @@ func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 		DefectId:    FromInt(d.DefectID),
 		WithdrawnId: d.Of,
 		Class:       d.Class,
+		ClassNumber: FromInt(d.ClassNumber),
 		Code:        d.Code,
 		Box:         fromOptionalBox(d.Box),
 		Blind:       d.Blind,
@@ -194,6 +195,8 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 		At:        ToTime(d.GetAt()),
 		Revision:  d.GetRevision(),
 		Bulk:      d.GetBulkId(),
+
+		ClassNumber: int(d.GetClassNumber()),
 	}
 }
 
@@ -214,6 +217,8 @@ func ToDispositions(operator string, dispositions []*assayv1.NewDisposition) []i
 			Operator:  operator,
 			Comment:   d.GetComment(),
 			Revision:  d.GetRevision(),
+
+			ClassNumber: int(d.GetClassNumber()),
 		}
 	})
 }

@@ -56,6 +56,8 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Warning: g.Warning,
 		Cause:   FromProblem(g.Cause),
 		Cell:    cellOf(g.Name),
+
+		ClassEvidence: fromClassEvidence(g.ClassEvidence),
 	}
 }
 
@@ -81,6 +83,25 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Edges:   MapSlice(m.GetEdges(), toEdge),
 		Warning: m.GetWarning(),
 		Cause:   ToProblem(m.GetCause()),
+
+		ClassEvidence: toClassEvidence(m.GetClassEvidence()),
+	}
+}
+
+func fromClassEvidence(e *inspection.ClassEvidence) *assayv1.ClassEvidence {
+	if e == nil {
+		return nil
+	}
+	return &assayv1.ClassEvidence{Likeliest: MapSlice(e.Likeliest, FromInt), Unsure: string(e.Unsure)}
+}
+
+func toClassEvidence(m *assayv1.ClassEvidence) *inspection.ClassEvidence {
+	if m == nil {
+		return nil
+	}
+	return &inspection.ClassEvidence{
+		Likeliest: MapSlice(m.GetLikeliest(), func(number int32) int { return int(number) }),
+		Unsure:    inspection.UnsureReason(m.GetUnsure()),
 	}
 }
 

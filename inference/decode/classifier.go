@@ -37,8 +37,7 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	}
 	var answer Answer
 	if n := len(d.numbers); n > 0 {
-		best := slices.Index(scores, slices.Max(scores[:n]))
-		answer.Sorted = inspection.SortAnswer{Number: d.numbers[best], Clear: scores[n] < models.UnsureAt}
+		answer.Sorted = d.sortAnswer(scores)
 		scores = scores[:n+1] // The reasons for "unsure" are no candidates.
 	}
 	softmax := d.binary || d.isSoftmax(scores)
@@ -58,6 +57,33 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	slices.SortStableFunc(answer.Candidates,
 		func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
 	return answer, nil
+}
+
+// sortAnswer interprets the scores of a taught classifier. Their order is that of the manifest's labels.
+func (d *classifier) sortAnswer(scores []float64) inspection.SortAnswer {
+	n := len(d.numbers)
+	ranked := make([]int, n)
+	for i := range ranked {
+		ranked[i] = i
+	}
+	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Compare(scores[b], scores[a]) })
+	answer := inspection.SortAnswer{Number: d.numbers[ranked[0]], Clear: scores[n] < models.UnsureAt}
+	for i, class := range ranked[1:min(n, 1+len(answer.RunnersUp))] {
+		if scores[class] > 0 {
+			answer.RunnersUp[i] = d.numbers[class]
+		}
+	}
+	switch reasons := scores[n+1:]; {
+	case answer.Clear:
+	case len(reasons) > 0:
+		answer.Reason = inspection.UnsureReason(models.UnsureReasons[slices.Index(reasons, slices.Max(reasons))])
+	// A classifier of Assay 0.4.0 has no score for each reason, but the scores of its classes reveal one of them.
+	case n > 1 && scores[ranked[0]]-scores[ranked[1]] <= models.MinLead:
+		answer.Reason = inspection.UnsureClose
+	default:
+		answer.Reason = inspection.UnsureUnfamiliar
+	}
+	return answer
 }
 
 // softmaxTolerance is how far the sum of softmax scores may be from 1. It allows for the rounding in models with 8-bit

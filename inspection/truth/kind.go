@@ -104,6 +104,7 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 		Image:  r.Image,
 	}
 	it.Decided = DecidedCalls(r)
+	it.Proposed = r.GivenClasses()
 	stated := r.StatedIdentity()
 	it.Frame.Serial = stated.Serial
 	it.Frame.Lot = stated.Lot

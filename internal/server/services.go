@@ -137,6 +137,7 @@ func (w *wiring) recordServices() []service {
 		Node:    w.cfg.Node,
 		Results: w.deps.Results,
 		Images:  w.deps.Images,
+		Catalog: w.deps.Catalog,
 	}
 	all := []service{
 		w.Record,

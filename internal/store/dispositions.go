@@ -316,6 +316,7 @@ func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 		{"defect_id", d.DefectID},
 		{"withdraws", d.Of},
 		{"class", d.Class},
+		{"class_number", d.ClassNumber},
 		{"code", d.Code},
 		{"box", string(box)},
 		{"blind", d.Blind},

@@ -172,6 +172,7 @@ func dispositionsQuery(d Dialect, results string) Query[storedDisposition] {
 			{"defect_id", &s.DefectID},
 			{"withdraws", &s.Of},
 			{"class", &s.Class},
+			{"class_number", &s.ClassNumber},
 			{"code", &s.Code},
 			{"box", JSONColumn{&s.Box}},
 			{"blind", &s.Blind},

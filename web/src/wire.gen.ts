@@ -439,7 +439,7 @@ export interface paths {
         };
         /**
          * Get taught image view
-         * @description Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input.
+         * @description Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input. For a classifier, it is an example of one class.
          */
         get: operations["getTaughtImageView"];
         put?: never;
@@ -4564,6 +4564,13 @@ export interface components {
             /** @description The result's current state. Someone may have decided it since it was listed. */
             result: components["schemas"]["Result"];
         };
+        /** @description What helps an operator to give a class to a region that a classifier has flagged. */
+        ClassEvidence: {
+            /** @description The numbers of up to three of the recipe's classes, the likeliest first. */
+            likeliest: number[];
+            /** @description Why the answer is unsure, or empty if it is clear. It is "close" if two classes have similar scores, and "unlisted" if the recipe lacks the model's answer. "missing", "unfamiliar", "colour" and "exposure" say how the image differs from the examples of the likeliest class. */
+            unsure: string;
+        };
         /** @description One region of an image from which a classifier was taught. */
         ClassExample: {
             /** @description The id of the image in the collection. */
@@ -5193,6 +5200,11 @@ export interface components {
             revision: string;
             /** @description Set if the operator decided many frames at once, and identifies that bulk decision. Such a decision sets the verdict, but is not used for training. */
             bulkId: string;
+            /**
+             * Format: int32
+             * @description The number of the class that the operator gave to a classifier's region, or 0. `class` contains that class's name.
+             */
+            classNumber: number;
         };
         /**
          * @description What an operator decided, and about what.
@@ -6812,7 +6824,7 @@ export interface components {
         NewDisposition: {
             /** @description Required idempotency key of up to 256 bytes, such as a random UUID. */
             id: string;
-            /** @description Required. */
+            /** @description Required, unless class_number is set. */
             kind: components["schemas"]["DispositionKind"];
             /**
              * Format: int32
@@ -6838,6 +6850,11 @@ export interface components {
              * @example 17
              */
             revision?: string;
+            /**
+             * Format: int32
+             * @description Gives this class to the region in which a classifier has called the defect. The class's rule then decides the defect: the node records FALSE_CALL if the class passes in the region, and REAL if it does not. No other defect changes. `kind` and `class` may be left out, and the call returns INVALID_ARGUMENT if they contradict the recipe. To say that the region shows none of the classes, send REAL with the class "no_class" and without a number.
+             */
+            classNumber?: number;
         };
         /** @description Says what the model of a new product sees. All positions are in px of the images. */
         NewProduct: {
@@ -7590,6 +7607,8 @@ export interface components {
             ejectOnly: boolean;
             /** @description The names of the classes into which the recipe's classifiers sort. */
             classifierClasses: string[];
+            /** @description The classes of a recipe that sorts the whole image, in the recipe's order. */
+            sort: components["schemas"]["SortClass"][];
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {
@@ -7769,6 +7788,8 @@ export interface components {
             cell?: components["schemas"]["Cell"];
             /** @description Why this region could not be judged. Absent if the cause lies in the whole image. */
             cause?: components["schemas"]["Problem"];
+            /** @description Absent unless a classifier has flagged the region. */
+            classEvidence?: components["schemas"]["ClassEvidence"];
         };
         /** @description Shows the recipe's author what a tool found in one region of a test image. */
         RegionSketch: {
@@ -8673,6 +8694,17 @@ export interface components {
             points: components["schemas"]["Point"][];
             label: string;
         };
+        /** @description One class of a taught classifier. */
+        SortClass: {
+            name: string;
+            /**
+             * Format: int32
+             * @description The number that identifies the class to the model and to a PLC.
+             */
+            number: number;
+            /** @description True if the class passes in a region that demands no particular class. */
+            pass: boolean;
+        };
         /**
          * @description The origin of a verdict.
          *
@@ -9485,6 +9517,8 @@ export interface components {
             use: components["schemas"]["ImageUse"];
             /** @description The classes that an engineer has given to the image's regions. */
             classes: components["schemas"]["ClassLabel"][];
+            /** @description The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems. */
+            proposedClasses: components["schemas"]["ClassLabel"][];
         };
         /**
          * @description Why an image is in a test set.
@@ -9666,6 +9700,8 @@ export interface components {
             namedValues: string[];
             /** @description The names of all numbers that the tool can measure. A recipe can send any of them to a PLC. */
             numberNames: string[];
+            /** @description The classes of a taught classifier, in the recipe's order. Empty for any other tool. */
+            sort: components["schemas"]["SortClass"][];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -10179,6 +10215,7 @@ export type CheckUserResponse = components['schemas']['CheckUserResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
+export type ClassEvidence = components['schemas']['ClassEvidence'];
 export type ClassExample = components['schemas']['ClassExample'];
 export type ClassLabel = components['schemas']['ClassLabel'];
 export type ClassPair = components['schemas']['ClassPair'];
@@ -10509,6 +10546,7 @@ export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
 export type Simulated = components['schemas']['Simulated'];
 export type SketchMark = components['schemas']['SketchMark'];
+export type SortClass = components['schemas']['SortClass'];
 export type Source = components['schemas']['Source'];
 export type SourceCounts = components['schemas']['SourceCounts'];
 export type StandingFinding = components['schemas']['StandingFinding'];
@@ -11694,7 +11732,7 @@ export interface operations {
             path: {
                 /** @description The result id: 32 hexadecimal digits. */
                 id: string;
-                /** @description The training image's key, as returned by GET /v1/results/{id}/taught. */
+                /** @description The training image's key, as returned by GET /v1/results/{id}/taught. The key class-NUMBER-TOOL selects an example of a classifier's class. Leave TOOL empty if the recipe has no tools, as in "class-2-". */
                 key: string;
             };
             cookie?: never;

@@ -45,6 +45,9 @@ func describeTarget(r inspection.Result, d inspection.Disposition) string {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:
 		class := d.Class
+		if d.ClassNumber != 0 {
+			class = "given the class " + class
+		}
 		if class == "" && d.Judgement < len(r.Judgements) {
 			for _, c := range r.Judgements[d.Judgement].Defects {
 				if c.ID == d.DefectID {

@@ -142,5 +142,6 @@ func losesClass(old, now inspection.TestItem) bool {
 // so that they need no migration.
 type decidedColumn struct {
 	inspection.DecidedCalls
-	Classes []inspection.ClassLabel `json:"classes,omitempty"`
+	Classes  []inspection.ClassLabel `json:"classes,omitempty"`
+	Proposed []inspection.ClassLabel `json:"proposed,omitempty"`
 }

@@ -109,7 +109,7 @@ func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.Te
 		_, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", old.set, old.ID)
 		return err
 	}
-	now.Classes = old.Classes // An operator's decision gives no class, and takes none away.
+	now.Classes = old.Classes // An operator only proposes a class, and takes none away.
 	label, err := labelColumns(now)
 	if err != nil {
 		return err

@@ -79,6 +79,7 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 		}
 		r.Decided = decided.DecidedCalls
 		r.Classes = decided.Classes
+		r.Proposed = decided.Proposed
 		return r, err
 	}
 	return q
@@ -363,7 +364,7 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 
 // labelColumns returns the columns that a disposition can change.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
-	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes})
+	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes, it.Proposed})
 	if err != nil {
 		return nil, err
 	}

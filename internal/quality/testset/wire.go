@@ -52,6 +52,8 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 		Classes:   proto.MapSlice(it.Classes, fromClassLabel),
 		By:        it.By,
 		At:        proto.FromTime(it.At),
+
+		ProposedClasses: proto.MapSlice(it.Proposed, fromClassLabel),
 	}
 	if it.Result != "" {
 		m.Key = proto.FromKey(it.Frame.Key)

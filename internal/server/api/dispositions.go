@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
@@ -22,11 +23,48 @@ func (s *ResultService) RecordDispositions(
 	if err != nil {
 		return nil, err
 	}
+	if err := s.giveClasses(ctx, id, dispositions); err != nil {
+		return nil, fmt.Errorf("dispositions on result %s: %w", id, err)
+	}
 	res, err := s.Results.Dispose(ctx, id, dispositions...)
 	if err != nil {
 		return nil, fmt.Errorf("dispositions on result %s: %w", id, err)
 	}
 	return &assayv1.RecordDispositionsResponse{Result: fromResult(s.Node, res)}, nil
+}
+
+// giveClasses completes each disposition that gives a class, by the rules of the recipe revision that called the
+// defect. This needs no transaction, because neither a stored judgement nor a revision ever changes.
+func (s *ResultService) giveClasses(ctx context.Context, id inspection.ResultID, all []inspection.Disposition) error {
+	if !slices.ContainsFunc(all, func(d inspection.Disposition) bool { return d.ClassNumber != 0 }) {
+		return nil
+	}
+	res, err := s.Results.Get(ctx, id)
+	if err != nil {
+		return err
+	}
+	for i, d := range all {
+		if d.ClassNumber == 0 {
+			continue
+		}
+		if d.Judgement < 0 || d.Judgement >= len(res.Judgements) {
+			return fmt.Errorf("%w: judgement %d: the result has %d, counted from 0",
+				inspection.ErrInvalid, d.Judgement, len(res.Judgements))
+		}
+		j := &res.Judgements[d.Judgement]
+		recipe, err := recipeRevision(ctx, s.Catalog, j.Recipe.Name, j.Recipe.Revision)
+		if err != nil {
+			return err
+		}
+		if recipe == nil {
+			return fmt.Errorf("%w: no released recipe made judgement %d, so it has no classes: leave class_number out",
+				inspection.ErrInvalid, d.Judgement)
+		}
+		if all[i], err = recipe.GiveClass(j, d); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // parseDispositions converts the operator's dispositions in a request to their internal form. It fails if the caller

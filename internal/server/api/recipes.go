@@ -115,6 +115,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		PxPerMm:       r.PxPerMM,
 		Noun:          r.Noun,
 		Classes:       fromClasses(r.Classes),
+		Sort:          fromSortClasses(r.Classifier),
 		Tools:         fromTools(st),
 		PlcValues:     proto.MapSlice(r.PLCValues, inspection.ValueRef.String),
 	}
@@ -150,6 +151,7 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			ModelSelector: t.Model.String(),
 			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
 			Classes:       fromClasses(t.Classes),
+			Sort:          fromSortClasses(t.Classifier),
 			Bit:           uint32(t.Bit),
 			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
 			Faults:        fromFaults(t.Faults),
@@ -158,6 +160,15 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 		}
 	}
 	return tools
+}
+
+func fromSortClasses(rules *inspection.ClassifierRules) []*assayv1.SortClass {
+	if rules == nil {
+		return nil
+	}
+	return proto.MapSlice(rules.Classes, func(c inspection.SortClass) *assayv1.SortClass {
+		return &assayv1.SortClass{Name: c.Name, Number: proto.FromInt(c.Number), Pass: c.Pass}
+	})
 }
 
 func fromFaults(names map[inspection.Fault]inspection.FaultName) map[string]*assayv1.FaultName {

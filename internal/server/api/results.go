@@ -55,6 +55,8 @@ type ResultService struct {
 	// Results must be wrapped by ScopeResults, which restricts callers to their own production lines.
 	Results Results
 	Images  Images // Images must be wrapped by ScopeImages, which restricts callers to their own production lines.
+	// Catalog provides the rules of the classes that operators give.
+	Catalog RecipeRevisions
 }
 
 // Register adds the gRPC service and the HTTP routes for images.

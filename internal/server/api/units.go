@@ -16,7 +16,7 @@ import (
 // board in a panel of several boards.
 func (s *PartService) checkUnits(ctx context.Context, d interlock.Decision) ([]*assayv1.UnitResult, error) {
 	run := d.Run()
-	recipe, err := s.recipeRevision(ctx, run.Recipe, run.RecipeRevision)
+	recipe, err := recipeRevision(ctx, s.Catalog, run.Recipe, run.RecipeRevision)
 	if recipe == nil {
 		return nil, err
 	}
@@ -44,15 +44,20 @@ func (s *PartService) checkUnits(ctx context.Context, d interlock.Decision) ([]*
 }
 
 // recipeRevision looks up a recipe revision. It returns nil for revision 0, which means that no recipe was used.
-func (s *PartService) recipeRevision(ctx context.Context, name string, revision int) (*inspection.Recipe, error) {
+func recipeRevision(
+	ctx context.Context,
+	catalog RecipeRevisions,
+	name string,
+	revision int,
+) (*inspection.Recipe, error) {
 	if revision == 0 {
 		return nil, nil
 	}
-	recipe, _, _ := s.Catalog.Resolve(name) // try the current revision, which is in memory
+	recipe, _, _ := catalog.Resolve(name) // try the current revision, which is in memory
 	if recipe != nil && recipe.Revision == revision {
 		return recipe, nil
 	}
-	st, _, err := s.Catalog.Recipe(ctx, name, revision)
+	st, _, err := catalog.Recipe(ctx, name, revision)
 	if err != nil {
 		return nil, fmt.Errorf("recipe %q: %w", name, err)
 	}
@@ -73,12 +78,12 @@ func (s *PartService) summarize(ctx context.Context, run *trace.Run) (*assayv1.P
 	}
 	var firstErr error
 	recipeOf := func(ref inspection.RecipeRef) *inspection.Recipe {
-		recipe, err := s.recipeRevision(ctx, ref.Name, ref.Revision)
+		recipe, err := recipeRevision(ctx, s.Catalog, ref.Name, ref.Revision)
 		firstErr = cmp.Or(firstErr, err)
 		return recipe
 	}
 	// The run's recipe only selects the PLC's values, so a part without values does not depend on finding it.
-	recipe, err := s.recipeRevision(ctx, run.Recipe, run.RecipeRevision)
+	recipe, err := recipeRevision(ctx, s.Catalog, run.Recipe, run.RecipeRevision)
 	summary := inspection.SummarizePart(frames, recipe, recipeOf)
 	if summary.Values == nil {
 		clear(summary.PLCValues[:])

@@ -2,6 +2,7 @@ package learn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"image/jpeg"
 	"math"
 	"net/http"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -160,9 +164,28 @@ func (s handlers) taughtSource(r *http.Request) (api.ImageSource, error) {
 	if err != nil {
 		return api.ImageSource{}, err
 	}
+	if class, isExample := strings.CutPrefix(r.PathValue("key"), "class-"); isExample {
+		return s.exampleSource(res, class)
+	}
 	if !ok {
 		return api.ImageSource{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
 	}
 	t, err := s.taught.Image(j.Model, r.PathValue("key"))
 	return api.TemplateSource(t), err
+}
+
+// exampleSource returns an example of a class, from the classifier that judged the result. The argument `class` has the
+// form NUMBER-TOOL.
+func (s handlers) exampleSource(res inspection.Result, class string) (api.ImageSource, error) {
+	digits, tool, _ := strings.Cut(class, "-")
+	number, err := strconv.Atoi(digits)
+	for _, j := range res.Judgements {
+		at := slices.IndexFunc(j.Regions, func(g inspection.RegionResult) bool { return g.Tool == tool })
+		if at >= 0 && err == nil {
+			t, err := s.taught.Example(cmp.Or(j.Regions[at].Model, j.Model), number)
+			return api.TemplateSource(t), err
+		}
+	}
+	return api.ImageSource{}, fmt.Errorf("%w: result %s has no class %.80q: give a class's number and its tool",
+		inspection.ErrNotFound, res.ID, class)
 }

@@ -73,7 +73,37 @@ func (t *TaughtImages) Image(ref inspection.ModelRef, key string) (inspection.Te
 	if i < 0 {
 		return inspection.Template{}, errNoTaughtImage(ref)
 	}
-	data, err := m.TrainingFile(files[i])
+	return trainingTemplate(m, files[i])
+}
+
+// Example returns a typical example of the class with the given number, at the size of the classifier's input. The error
+// wraps ErrNotFound if this node lacks the model version, or if the version has no such example.
+func (t *TaughtImages) Example(ref inspection.ModelRef, number int) (inspection.Template, error) {
+	m, err := t.Models.Get(ref.Name, ref.Version)
+	if err != nil || m.Ref != ref {
+		return inspection.Template{}, errNoTaughtImage(ref)
+	}
+	taught := inspection.ClassifierRules{Classes: m.Manifest.SortClasses()}
+	class, isTaught := taught.ByNumber(number)
+	file := ""
+	for _, im := range m.TrainingImages() {
+		if !isTaught || im.Class != class.Name {
+			continue
+		}
+		// Prefer an example that cross-validation recognised, because any other may have been misfiled.
+		if im.HeldOutClass == class.Name {
+			return trainingTemplate(m, im.File)
+		}
+		file = cmp.Or(file, im.File)
+	}
+	if file == "" {
+		return inspection.Template{}, errNoTaughtImage(ref)
+	}
+	return trainingTemplate(m, file)
+}
+
+func trainingTemplate(m *models.Model, file string) (inspection.Template, error) {
+	data, err := m.TrainingFile(file)
 	return inspection.Template{
 		Format: inspection.FormatPNG,
 		Data:   data,
@@ -82,7 +112,7 @@ func (t *TaughtImages) Image(ref inspection.ModelRef, key string) (inspection.Te
 }
 
 func errNoTaughtImage(ref inspection.ModelRef) error {
-	return fmt.Errorf("%w: this node has no such good training image of model %s@%s",
+	return fmt.Errorf("%w: this node has no such training image of model %s@%s",
 		inspection.ErrNotFound, ref.Name, ref.Version)
 }
 

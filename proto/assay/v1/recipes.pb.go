@@ -70,8 +70,10 @@ type Recipe struct {
 	EjectOnly bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
 	// The names of the classes into which the recipe's classifiers sort.
 	ClassifierClasses []string `protobuf:"bytes,100,rep,name=classifier_classes,json=classifierClasses,proto3" json:"classifier_classes,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The classes of a recipe that sorts the whole image, in the recipe's order.
+	Sort          []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Recipe) Reset() {
@@ -258,6 +260,76 @@ func (x *Recipe) GetClassifierClasses() []string {
 	return nil
 }
 
+func (x *Recipe) GetSort() []*SortClass {
+	if x != nil {
+		return x.Sort
+	}
+	return nil
+}
+
+// One class of a taught classifier.
+type SortClass struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The number that identifies the class to the model and to a PLC.
+	Number int32 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	// True if the class passes in a region that demands no particular class.
+	Pass          bool `protobuf:"varint,3,opt,name=pass,proto3" json:"pass,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SortClass) Reset() {
+	*x = SortClass{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SortClass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SortClass) ProtoMessage() {}
+
+func (x *SortClass) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SortClass.ProtoReflect.Descriptor instead.
+func (*SortClass) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *SortClass) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SortClass) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *SortClass) GetPass() bool {
+	if x != nil {
+		return x.Pass
+	}
+	return false
+}
+
 // One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
 type Tool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -280,14 +352,16 @@ type Tool struct {
 	// The values to which the names for "too_low" and "too_high" apply.
 	NamedValues []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
 	// The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
-	NumberNames   []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
+	NumberNames []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
+	// The classes of a taught classifier, in the recipe's order. Empty for any other tool.
+	Sort          []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Tool) Reset() {
 	*x = Tool{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -299,7 +373,7 @@ func (x *Tool) String() string {
 func (*Tool) ProtoMessage() {}
 
 func (x *Tool) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -312,7 +386,7 @@ func (x *Tool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tool.ProtoReflect.Descriptor instead.
 func (*Tool) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Tool) GetModelSelector() string {
@@ -378,6 +452,13 @@ func (x *Tool) GetNumberNames() []string {
 	return nil
 }
 
+func (x *Tool) GetSort() []*SortClass {
+	if x != nil {
+		return x.Sort
+	}
+	return nil
+}
+
 // What the plant calls one of a tool's faults.
 type FaultName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -391,7 +472,7 @@ type FaultName struct {
 
 func (x *FaultName) Reset() {
 	*x = FaultName{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -403,7 +484,7 @@ func (x *FaultName) String() string {
 func (*FaultName) ProtoMessage() {}
 
 func (x *FaultName) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -416,7 +497,7 @@ func (x *FaultName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultName.ProtoReflect.Descriptor instead.
 func (*FaultName) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FaultName) GetCode() string {
@@ -464,7 +545,7 @@ type ClassRule struct {
 
 func (x *ClassRule) Reset() {
 	*x = ClassRule{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +557,7 @@ func (x *ClassRule) String() string {
 func (*ClassRule) ProtoMessage() {}
 
 func (x *ClassRule) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +570,7 @@ func (x *ClassRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRule.ProtoReflect.Descriptor instead.
 func (*ClassRule) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClassRule) GetIgnore() bool {
@@ -590,7 +671,7 @@ type Region struct {
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -602,7 +683,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -615,7 +696,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Region) GetName() string {
@@ -668,7 +749,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +761,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +774,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 type ListRecipesResponse struct {
@@ -709,7 +790,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +802,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +815,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -769,7 +850,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -781,7 +862,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -794,7 +875,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -823,7 +904,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +916,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +929,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -887,7 +968,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +980,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +993,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -944,7 +1025,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1037,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1050,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -982,7 +1063,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1075,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1088,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -1028,7 +1109,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1121,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1134,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1083,7 +1164,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1176,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1189,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1153,7 +1234,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +1246,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +1259,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1235,7 +1316,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1247,7 +1328,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1260,7 +1341,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1295,7 +1376,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1388,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1401,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1370,7 +1451,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1463,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1476,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1416,7 +1497,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf6\b\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9f\t\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1444,7 +1525,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x06number\x18\x15 \x01(\rR\x06number\x12\x1d\n" +
 	"\n" +
 	"eject_only\x18\x1b \x01(\bR\tejectOnly\x12-\n" +
-	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x1aO\n" +
+	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x12'\n" +
+	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
@@ -1457,7 +1539,11 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"K\n" +
+	"\tSortClass\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x05R\x06number\x12\x12\n" +
+	"\x04pass\x18\x03 \x01(\bR\x04pass\"\x99\x04\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
@@ -1468,7 +1554,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"setsSerial\x122\n" +
 	"\x06faults\x18\x1e \x03(\v2\x1a.assay.v1.Tool.FaultsEntryR\x06faults\x12!\n" +
 	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x12!\n" +
-	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x1aO\n" +
+	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x12'\n" +
+	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1aN\n" +
@@ -1570,93 +1657,96 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
-	(*Tool)(nil),                          // 1: assay.v1.Tool
-	(*FaultName)(nil),                     // 2: assay.v1.FaultName
-	(*ClassRule)(nil),                     // 3: assay.v1.ClassRule
-	(*Region)(nil),                        // 4: assay.v1.Region
-	(*ListRecipesRequest)(nil),            // 5: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),           // 6: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
-	(*ListAllRecipeRevisionsRequest)(nil), // 10: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 11: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 12: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 13: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 14: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 15: assay.v1.ApplyRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 16: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 17: assay.v1.RetireRecipeResponse
-	nil,                                   // 18: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 19: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 20: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 21: assay.v1.Recipe.NounEntry
-	nil,                                   // 22: assay.v1.Tool.ClassesEntry
-	nil,                                   // 23: assay.v1.Tool.FaultsEntry
-	nil,                                   // 24: assay.v1.FaultName.LabelsEntry
-	nil,                                   // 25: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
-	(Verdict)(0),                          // 28: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
-	(*Problem)(nil),                       // 30: assay.v1.Problem
-	(*Revision)(nil),                      // 31: assay.v1.Revision
-	(*CountRange)(nil),                    // 32: assay.v1.CountRange
-	(*Point)(nil),                         // 33: assay.v1.Point
+	(*SortClass)(nil),                     // 1: assay.v1.SortClass
+	(*Tool)(nil),                          // 2: assay.v1.Tool
+	(*FaultName)(nil),                     // 3: assay.v1.FaultName
+	(*ClassRule)(nil),                     // 4: assay.v1.ClassRule
+	(*Region)(nil),                        // 5: assay.v1.Region
+	(*ListRecipesRequest)(nil),            // 6: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 7: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 8: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 9: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 10: assay.v1.TemplateFile
+	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 17: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 18: assay.v1.RetireRecipeResponse
+	nil,                                   // 19: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 20: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 21: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 22: assay.v1.Recipe.NounEntry
+	nil,                                   // 23: assay.v1.Tool.ClassesEntry
+	nil,                                   // 24: assay.v1.Tool.FaultsEntry
+	nil,                                   // 25: assay.v1.FaultName.LabelsEntry
+	nil,                                   // 26: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 27: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 28: assay.v1.ModelRef
+	(Verdict)(0),                          // 29: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 30: google.protobuf.Duration
+	(*Problem)(nil),                       // 31: assay.v1.Problem
+	(*Revision)(nil),                      // 32: assay.v1.Revision
+	(*CountRange)(nil),                    // 33: assay.v1.CountRange
+	(*Point)(nil),                         // 34: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	30, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
-	31, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	18, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	19, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
-	4,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	20, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	21, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	27, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	22, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	23, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
-	24, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
-	25, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	32, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	33, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 18: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	30, // 19: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
-	0,  // 20: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	9,  // 21: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	31, // 22: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	31, // 23: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	9,  // 24: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	9,  // 25: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	31, // 26: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 27: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	3,  // 28: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 29: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	3,  // 30: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	2,  // 31: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
-	5,  // 32: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	7,  // 33: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	10, // 34: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	12, // 35: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	14, // 36: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	16, // 37: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	6,  // 38: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	8,  // 39: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	11, // 40: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	13, // 41: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	15, // 42: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	17, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	38, // [38:44] is the sub-list for method output_type
-	32, // [32:38] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	27, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	28, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	29, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	30, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	31, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	32, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	19, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	20, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	5,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
+	21, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	22, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	1,  // 11: assay.v1.Recipe.sort:type_name -> assay.v1.SortClass
+	28, // 12: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	23, // 13: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	24, // 14: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
+	1,  // 15: assay.v1.Tool.sort:type_name -> assay.v1.SortClass
+	25, // 16: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
+	26, // 17: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	33, // 18: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	34, // 19: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	0,  // 20: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	31, // 21: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	0,  // 22: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	10, // 23: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	32, // 24: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	32, // 25: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	10, // 26: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	10, // 27: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	32, // 28: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	32, // 29: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	4,  // 30: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 31: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	4,  // 32: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	3,  // 33: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	6,  // 34: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	8,  // 35: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	11, // 36: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	13, // 37: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	15, // 38: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	17, // 39: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	7,  // 40: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	9,  // 41: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	12, // 42: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	14, // 43: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	16, // 44: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	18, // 45: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	40, // [40:46] is the sub-list for method output_type
+	34, // [34:40] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1673,7 +1763,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

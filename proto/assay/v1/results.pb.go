@@ -726,7 +726,9 @@ type Disposition struct {
 	Revision uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Set if the operator decided many frames at once, and identifies that bulk decision. Such a decision sets the
 	// verdict, but is not used for training.
-	BulkId        string `protobuf:"bytes,14,opt,name=bulk_id,json=bulkId,proto3" json:"bulk_id,omitempty"`
+	BulkId string `protobuf:"bytes,14,opt,name=bulk_id,json=bulkId,proto3" json:"bulk_id,omitempty"`
+	// The number of the class that the operator gave to a classifier's region, or 0. `class` contains that class's name.
+	ClassNumber   int32 `protobuf:"varint,15,opt,name=class_number,json=classNumber,proto3" json:"class_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,12 +861,19 @@ func (x *Disposition) GetBulkId() string {
 	return ""
 }
 
+func (x *Disposition) GetClassNumber() int32 {
+	if x != nil {
+		return x.ClassNumber
+	}
+	return 0
+}
+
 // An operator's decision that is to be recorded.
 type NewDisposition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required idempotency key of up to 256 bytes, such as a random UUID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Required.
+	// Required, unless class_number is set.
 	Kind DispositionKind `protobuf:"varint,2,opt,name=kind,proto3,enum=assay.v1.DispositionKind" json:"kind,omitempty"`
 	// These fields identify the defect, for the kinds REAL and FALSE_CALL. Give an index into Result.judgements, and the
 	// defect's id within that judgement.
@@ -886,7 +895,12 @@ type NewDisposition struct {
 	// call returns ABORTED if the revision is out of date.
 	// The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns
 	// ABORTED.
-	Revision      uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Gives this class to the region in which a classifier has called the defect. The class's rule then decides the
+	// defect: the node records FALSE_CALL if the class passes in the region, and REAL if it does not. No other defect
+	// changes. `kind` and `class` may be left out, and the call returns INVALID_ARGUMENT if they contradict the recipe.
+	// To say that the region shows none of the classes, send REAL with the class "no_class" and without a number.
+	ClassNumber   int32 `protobuf:"varint,12,opt,name=class_number,json=classNumber,proto3" json:"class_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -994,6 +1008,13 @@ func (x *NewDisposition) GetBlind() bool {
 func (x *NewDisposition) GetRevision() uint64 {
 	if x != nil {
 		return x.Revision
+	}
+	return 0
+}
+
+func (x *NewDisposition) GetClassNumber() int32 {
+	if x != nil {
+		return x.ClassNumber
 	}
 	return 0
 }
@@ -1793,7 +1814,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa2\x03\n" +
+	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xc5\x03\n" +
 	"\vDisposition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.assay.v1.DispositionKindR\x04kind\x12\x1c\n" +
 	"\tjudgement\x18\x02 \x01(\x05R\tjudgement\x12\x1b\n" +
@@ -1809,7 +1830,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x03box\x18\v \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\f \x01(\bR\x05blind\x12\x1a\n" +
 	"\brevision\x18\r \x01(\x04R\brevision\x12\x17\n" +
-	"\abulk_id\x18\x0e \x01(\tR\x06bulkId\"\xc4\x02\n" +
+	"\abulk_id\x18\x0e \x01(\tR\x06bulkId\x12!\n" +
+	"\fclass_number\x18\x0f \x01(\x05R\vclassNumber\"\xe7\x02\n" +
 	"\x0eNewDisposition\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.assay.v1.DispositionKindR\x04kind\x12\x1c\n" +
@@ -1822,7 +1844,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\n" +
 	" \x01(\bR\x05blind\x12\x1a\n" +
-	"\brevision\x18\v \x01(\x04R\brevision\"\x85\x01\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\x12!\n" +
+	"\fclass_number\x18\f \x01(\x05R\vclassNumber\"\x85\x01\n" +
 	"\x19RecordDispositionsRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +

@@ -366,9 +366,12 @@ type TestItem struct {
 	// Images with one serial, or with the same bytes, have the same use.
 	Use ImageUse `protobuf:"varint,17,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
 	// The classes that an engineer has given to the image's regions.
-	Classes       []*ClassLabel `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Classes []*ClassLabel `protobuf:"bytes,40,rep,name=classes,proto3" json:"classes,omitempty"`
+	// The classes that operators have given in review. They are neither taught nor tested until an engineer confirms
+	// them, by giving the same classes with UpdateTestItems.
+	ProposedClasses []*ClassLabel `protobuf:"bytes,45,rep,name=proposed_classes,json=proposedClasses,proto3" json:"proposed_classes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *TestItem) Reset() {
@@ -523,6 +526,13 @@ func (x *TestItem) GetUse() ImageUse {
 func (x *TestItem) GetClasses() []*ClassLabel {
 	if x != nil {
 		return x.Classes
+	}
+	return nil
+}
+
+func (x *TestItem) GetProposedClasses() []*ClassLabel {
+	if x != nil {
+		return x.ProposedClasses
 	}
 	return nil
 }
@@ -1815,7 +1825,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\x9a\x04\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xdb\x04\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -1835,7 +1845,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x0f \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12.\n" +
-	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\"\xa1\x01\n" +
+	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\x12?\n" +
+	"\x10proposed_classes\x18- \x03(\v2\x14.assay.v1.ClassLabelR\x0fproposedClasses\"\xa1\x01\n" +
 	"\n" +
 	"ClassLabel\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12!\n" +
@@ -2006,42 +2017,43 @@ var file_assay_v1_testsets_proto_depIdxs = []int32{
 	27, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
 	5,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
-	26, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
-	26, // 10: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
-	3,  // 11: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
-	3,  // 12: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
-	4,  // 13: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
-	3,  // 14: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	28, // 15: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	11, // 16: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
-	15, // 17: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	29, // 18: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
-	1,  // 19: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
-	11, // 20: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	30, // 21: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
-	1,  // 22: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	26, // 23: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
-	23, // 24: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
-	6,  // 25: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
-	7,  // 26: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	9,  // 27: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	12, // 28: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	14, // 29: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	17, // 30: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	19, // 31: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	21, // 32: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	8,  // 33: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	10, // 34: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	13, // 35: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	16, // 36: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	18, // 37: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	20, // 38: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	22, // 39: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	33, // [33:40] is the sub-list for method output_type
-	26, // [26:33] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	5,  // 9: assay.v1.TestItem.proposed_classes:type_name -> assay.v1.ClassLabel
+	26, // 10: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	26, // 11: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
+	3,  // 12: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
+	3,  // 13: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
+	4,  // 14: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
+	3,  // 15: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
+	28, // 16: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	11, // 17: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
+	15, // 18: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
+	29, // 19: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	1,  // 20: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
+	11, // 21: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
+	30, // 22: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	1,  // 23: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
+	26, // 24: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	23, // 25: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
+	6,  // 26: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
+	7,  // 27: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	9,  // 28: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	12, // 29: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	14, // 30: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	17, // 31: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	19, // 32: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	21, // 33: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	8,  // 34: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	10, // 35: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	13, // 36: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	16, // 37: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	18, // 38: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	20, // 39: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	22, // 40: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	34, // [34:41] is the sub-list for method output_type
+	27, // [27:34] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }

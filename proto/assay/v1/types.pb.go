@@ -861,7 +861,9 @@ type RegionResult struct {
 	// The region's row and column, if the region is part of a grid.
 	Cell *Cell `protobuf:"bytes,11,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
 	// Why this region could not be judged. Absent if the cause lies in the whole image.
-	Cause         *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	// Absent unless a classifier has flagged the region.
+	ClassEvidence *ClassEvidence `protobuf:"bytes,40,opt,name=class_evidence,json=classEvidence,proto3,oneof" json:"class_evidence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -980,6 +982,70 @@ func (x *RegionResult) GetCause() *Problem {
 	return nil
 }
 
+func (x *RegionResult) GetClassEvidence() *ClassEvidence {
+	if x != nil {
+		return x.ClassEvidence
+	}
+	return nil
+}
+
+// What helps an operator to give a class to a region that a classifier has flagged.
+type ClassEvidence struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The numbers of up to three of the recipe's classes, the likeliest first.
+	Likeliest []int32 `protobuf:"varint,1,rep,packed,name=likeliest,proto3" json:"likeliest,omitempty"`
+	// Why the answer is unsure, or empty if it is clear. It is "close" if two classes have similar scores, and "unlisted"
+	// if the recipe lacks the model's answer. "missing", "unfamiliar", "colour" and "exposure" say how the image differs
+	// from the examples of the likeliest class.
+	Unsure        string `protobuf:"bytes,2,opt,name=unsure,proto3" json:"unsure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassEvidence) Reset() {
+	*x = ClassEvidence{}
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassEvidence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassEvidence) ProtoMessage() {}
+
+func (x *ClassEvidence) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassEvidence.ProtoReflect.Descriptor instead.
+func (*ClassEvidence) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ClassEvidence) GetLikeliest() []int32 {
+	if x != nil {
+		return x.Likeliest
+	}
+	return nil
+}
+
+func (x *ClassEvidence) GetUnsure() string {
+	if x != nil {
+		return x.Unsure
+	}
+	return ""
+}
+
 // A straight edge or a circle, in pixels of the frame.
 type Edge struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -994,7 +1060,7 @@ type Edge struct {
 
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1072,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1085,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Edge) GetFrom() *Point {
@@ -1053,7 +1119,7 @@ type Point struct {
 
 func (x *Point) Reset() {
 	*x = Point{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1065,7 +1131,7 @@ func (x *Point) String() string {
 func (*Point) ProtoMessage() {}
 
 func (x *Point) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1078,7 +1144,7 @@ func (x *Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Point.ProtoReflect.Descriptor instead.
 func (*Point) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Point) GetX() float64 {
@@ -1119,7 +1185,7 @@ type ToolValue struct {
 
 func (x *ToolValue) Reset() {
 	*x = ToolValue{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1197,7 @@ func (x *ToolValue) String() string {
 func (*ToolValue) ProtoMessage() {}
 
 func (x *ToolValue) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1210,7 @@ func (x *ToolValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToolValue.ProtoReflect.Descriptor instead.
 func (*ToolValue) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ToolValue) GetName() string {
@@ -1223,7 +1289,7 @@ type CodeReading struct {
 
 func (x *CodeReading) Reset() {
 	*x = CodeReading{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1301,7 @@ func (x *CodeReading) String() string {
 func (*CodeReading) ProtoMessage() {}
 
 func (x *CodeReading) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1314,7 @@ func (x *CodeReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
 func (*CodeReading) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CodeReading) GetTool() string {
@@ -1330,7 +1396,7 @@ type Pose struct {
 
 func (x *Pose) Reset() {
 	*x = Pose{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1342,7 +1408,7 @@ func (x *Pose) String() string {
 func (*Pose) ProtoMessage() {}
 
 func (x *Pose) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1355,7 +1421,7 @@ func (x *Pose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pose.ProtoReflect.Descriptor instead.
 func (*Pose) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Pose) GetX() float64 {
@@ -1400,7 +1466,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1412,7 +1478,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1425,7 +1491,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -1466,7 +1532,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1544,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1557,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -1550,7 +1616,7 @@ type ImageStats struct {
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1628,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1641,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -1672,7 +1738,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1684,7 +1750,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1697,7 +1763,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -1770,7 +1836,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +1848,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +1861,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1834,7 +1900,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +1912,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +1925,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1927,7 +1993,7 @@ type Judgement struct {
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2005,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2018,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -2107,7 +2173,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2119,7 +2185,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2132,7 +2198,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -2178,7 +2244,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2190,7 +2256,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2203,7 +2269,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -2264,7 +2330,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2342,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2355,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Rate) GetValue() float64 {
@@ -2347,7 +2413,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_assay_v1_types_proto_msgTypes[22]
+	mi := &file_assay_v1_types_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2425,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[22]
+	mi := &file_assay_v1_types_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2438,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Problem) GetCode() string {
@@ -2452,7 +2518,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xbe\x03\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x96\x04\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -2466,9 +2532,14 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\awarning\x18\n" +
 	" \x01(\tR\awarning\x12'\n" +
 	"\x04cell\x18\v \x01(\v2\x0e.assay.v1.CellH\x00R\x04cell\x88\x01\x01\x12,\n" +
-	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x01R\x05cause\x88\x01\x01B\a\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x01R\x05cause\x88\x01\x01\x12C\n" +
+	"\x0eclass_evidence\x18( \x01(\v2\x17.assay.v1.ClassEvidenceH\x02R\rclassEvidence\x88\x01\x01B\a\n" +
 	"\x05_cellB\b\n" +
-	"\x06_cause\"d\n" +
+	"\x06_causeB\x11\n" +
+	"\x0f_class_evidence\"E\n" +
+	"\rClassEvidence\x12\x1c\n" +
+	"\tlikeliest\x18\x01 \x03(\x05R\tlikeliest\x12\x16\n" +
+	"\x06unsure\x18\x02 \x01(\tR\x06unsure\"d\n" +
 	"\x04Edge\x12#\n" +
 	"\x04from\x18\x01 \x01(\v2\x0f.assay.v1.PointR\x04from\x12\x1f\n" +
 	"\x02to\x18\x02 \x01(\v2\x0f.assay.v1.PointR\x02to\x12\x16\n" +
@@ -2640,7 +2711,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2654,80 +2725,82 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*CountRange)(nil),            // 9: assay.v1.CountRange
 	(*WrongCount)(nil),            // 10: assay.v1.WrongCount
 	(*RegionResult)(nil),          // 11: assay.v1.RegionResult
-	(*Edge)(nil),                  // 12: assay.v1.Edge
-	(*Point)(nil),                 // 13: assay.v1.Point
-	(*ToolValue)(nil),             // 14: assay.v1.ToolValue
-	(*CodeReading)(nil),           // 15: assay.v1.CodeReading
-	(*Pose)(nil),                  // 16: assay.v1.Pose
-	(*Mask)(nil),                  // 17: assay.v1.Mask
-	(*Heatmap)(nil),               // 18: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 19: assay.v1.ImageStats
-	(*Timings)(nil),               // 20: assay.v1.Timings
-	(*ModelRef)(nil),              // 21: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 22: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 23: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 24: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 25: assay.v1.StationHolder
-	(*Rate)(nil),                  // 26: assay.v1.Rate
-	(*Problem)(nil),               // 27: assay.v1.Problem
-	nil,                           // 28: assay.v1.CodeReading.ProductEntry
-	nil,                           // 29: assay.v1.Problem.ParamsEntry
-	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 31: google.protobuf.Timestamp
+	(*ClassEvidence)(nil),         // 12: assay.v1.ClassEvidence
+	(*Edge)(nil),                  // 13: assay.v1.Edge
+	(*Point)(nil),                 // 14: assay.v1.Point
+	(*ToolValue)(nil),             // 15: assay.v1.ToolValue
+	(*CodeReading)(nil),           // 16: assay.v1.CodeReading
+	(*Pose)(nil),                  // 17: assay.v1.Pose
+	(*Mask)(nil),                  // 18: assay.v1.Mask
+	(*Heatmap)(nil),               // 19: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 20: assay.v1.ImageStats
+	(*Timings)(nil),               // 21: assay.v1.Timings
+	(*ModelRef)(nil),              // 22: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 23: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 24: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 25: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 26: assay.v1.StationHolder
+	(*Rate)(nil),                  // 27: assay.v1.Rate
+	(*Problem)(nil),               // 28: assay.v1.Problem
+	nil,                           // 29: assay.v1.CodeReading.ProductEntry
+	nil,                           // 30: assay.v1.Problem.ParamsEntry
+	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	17, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	18, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
 	10, // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
-	13, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
-	14, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
+	14, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
+	15, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
 	8,  // 8: assay.v1.Defect.cell:type_name -> assay.v1.Cell
 	9,  // 9: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	21, // 10: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	22, // 10: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
 	6,  // 11: assay.v1.RegionResult.box:type_name -> assay.v1.Box
 	6,  // 12: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 13: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	14, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	12, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
+	15, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	13, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
 	8,  // 16: assay.v1.RegionResult.cell:type_name -> assay.v1.Cell
-	27, // 17: assay.v1.RegionResult.cause:type_name -> assay.v1.Problem
-	13, // 18: assay.v1.Edge.from:type_name -> assay.v1.Point
-	13, // 19: assay.v1.Edge.to:type_name -> assay.v1.Point
-	28, // 20: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 21: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	16, // 22: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	30, // 23: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	30, // 24: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	30, // 25: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	30, // 26: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	30, // 27: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	30, // 28: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	30, // 29: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	30, // 30: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 31: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 32: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 33: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 34: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	19, // 35: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	21, // 36: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	22, // 37: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	20, // 38: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	31, // 39: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	18, // 40: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	11, // 41: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	15, // 42: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	27, // 43: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
-	0,  // 44: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 45: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	29, // 46: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	28, // 17: assay.v1.RegionResult.cause:type_name -> assay.v1.Problem
+	12, // 18: assay.v1.RegionResult.class_evidence:type_name -> assay.v1.ClassEvidence
+	14, // 19: assay.v1.Edge.from:type_name -> assay.v1.Point
+	14, // 20: assay.v1.Edge.to:type_name -> assay.v1.Point
+	29, // 21: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 22: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	17, // 23: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	31, // 24: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	31, // 25: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	31, // 26: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	31, // 27: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	31, // 28: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	31, // 29: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	31, // 30: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	31, // 31: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 32: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 33: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 34: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 35: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	20, // 36: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	22, // 37: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	23, // 38: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	21, // 39: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	32, // 40: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	19, // 41: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	11, // 42: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	16, // 43: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	28, // 44: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
+	0,  // 45: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 46: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	30, // 47: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
+	48, // [48:48] is the sub-list for method output_type
+	48, // [48:48] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2737,15 +2810,15 @@ func file_assay_v1_types_proto_init() {
 	}
 	file_assay_v1_types_proto_msgTypes[2].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
-	file_assay_v1_types_proto_msgTypes[9].OneofWrappers = []any{}
-	file_assay_v1_types_proto_msgTypes[18].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[10].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3,3 +3,6 @@
 
 -- Proposals no longer exist. The version and the draft of one that was waiting stay, and can be released.
 DROP TABLE learning_reports;
+
+-- The number of the class that an operator has given to a classifier's region, or 0.
+ALTER TABLE dispositions ADD COLUMN class_number INTEGER NOT NULL DEFAULT 0;
