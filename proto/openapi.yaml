@@ -16890,6 +16890,9 @@ components:
         tool:
           type: string
           description: The name of the tool that checks this region. Empty if the region only includes or excludes an area.
+        demand:
+          type: string
+          description: The only class of a classifier that passes in this region. Empty if the classes' own rules apply.
       description: An area of the image, given as a polygon. Its coordinates are pixels of the frame. If the recipe aligns frames with a template, they are pixels of the template instead.
       required:
         - name
@@ -16898,6 +16901,7 @@ components:
         - unit
         - polygon
         - tool
+        - demand
     RegionClasses:
       type: object
       properties:

@@ -7754,6 +7754,8 @@ export interface components {
             polygon: components["schemas"]["Point"][];
             /** @description The name of the tool that checks this region. Empty if the region only includes or excludes an area. */
             tool: string;
+            /** @description The only class of a classifier that passes in this region. Empty if the classes' own rules apply. */
+            demand: string;
         };
         /** @description A region, and the names of some classes. */
         RegionClasses: {

@@ -71,6 +71,7 @@ export function createFakeNode(results: Result[]) {
     getRecipe: async () => ({
       references: [],
       classes: {},
+      sort: [],
       pxPerMm: {},
       noun: {},
       tools: {},

@@ -127,6 +127,7 @@ export const imageStats = (overrides: Partial<ImageStats>): ImageStats => ({
 /** A disposition of the page, as the node returns it. */
 export const recorded = (disposition: PageDisposition, operator: string): Disposition => ({
   bulkId: '',
+  classNumber: 0,
   ...disposition,
   kind: toWireKind(disposition.kind),
   operator,

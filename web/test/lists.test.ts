@@ -40,6 +40,7 @@ test('a bulk decision makes no false call', () => {
             at: null,
             withdrawnId: '',
             class: '',
+            classNumber: 0,
             code: '',
             box: null,
             bulkId: bulk,

@@ -134,6 +134,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 			Exclude: g.Exclude,
 			Unit:    g.Unit,
 			Tool:    g.Tool,
+			Demand:  g.Demand,
 		}
 		for _, p := range g.Polygon {
 			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})

@@ -664,7 +664,9 @@ type Region struct {
 	Unit    string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
 	Polygon []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
 	// The name of the tool that checks this region. Empty if the region only includes or excludes an area.
-	Tool          string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
+	Tool string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The only class of a classifier that passes in this region. Empty if the classes' own rules apply.
+	Demand        string `protobuf:"bytes,40,opt,name=demand,proto3" json:"demand,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -737,6 +739,13 @@ func (x *Region) GetPolygon() []*Point {
 func (x *Region) GetTool() string {
 	if x != nil {
 		return x.Tool
+	}
+	return ""
+}
+
+func (x *Region) GetDemand() string {
+	if x != nil {
+		return x.Demand
 	}
 	return ""
 }
@@ -1584,14 +1593,15 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"present_at\x18\v \x01(\x01R\tpresentAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x01\n" +
 	"\x06Region\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
 	"\aexclude\x18\x03 \x01(\bR\aexclude\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
 	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
-	"\x04tool\x18\x06 \x01(\tR\x04tool\"\x14\n" +
+	"\x04tool\x18\x06 \x01(\tR\x04tool\x12\x16\n" +
+	"\x06demand\x18( \x01(\tR\x06demand\"\x14\n" +
 	"\x12ListRecipesRequest\"\x97\x01\n" +
 	"\x13ListRecipesResponse\x12*\n" +
 	"\arecipes\x18\x01 \x03(\v2\x10.assay.v1.RecipeR\arecipes\x12\x1a\n" +

@@ -67,6 +67,7 @@ export function disposition(fields: Partial<Disposition> & Pick<Disposition, 'ki
     at: null,
     withdrawnId: '',
     class: '',
+    classNumber: 0,
     code: '',
     box: null,
     blind: false,

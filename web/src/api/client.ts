@@ -18,7 +18,7 @@ import { watchResults } from './stream.ts'
 /** What the review view reads of a recipe. */
 export type ReviewRecipe = Pick<
   Recipe,
-  'references' | 'classes' | 'pxPerMm' | 'noun' | 'tools' | 'regions'
+  'references' | 'classes' | 'sort' | 'pxPerMm' | 'noun' | 'tools' | 'regions'
 >
 
 export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'

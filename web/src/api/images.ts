@@ -23,6 +23,13 @@ export function previewURL(id: string, width: number, crop?: Box): string {
   return apiURL('/v1/results/{id}/view', { path: { id }, query: { width, box } })
 }
 
+/** An example of a class, from the classifier that judged a result. The tool is empty in a recipe without tools. */
+export const classExampleURL = (id: string, tool: string, number: number, width: number) =>
+  apiURL('/v1/results/{id}/taught/{key}/view', {
+    path: { id, key: `class-${number}-${tool}` },
+    query: { width },
+  })
+
 export const heatmapURL = (id: string) => apiURL('/v1/results/{id}/heatmap', { path: { id } })
 
 const templateRoute = '/v1/recipes/{name}/revisions/{revision}/references/{key}'

@@ -33,7 +33,11 @@ export function DispositionList({
           return (
             <li key={disposition.id}>
               <DispositionBadge kind={disposition.kind} />
-              {className && <span>{classLabel(item, className)}</span>}
+              {className && (
+                <span>
+                  {disposition.classNumber ? t.givenClass(className) : classLabel(item, className)}
+                </span>
+              )}
               <span className="muted">{operatorOf(item, disposition)}</span>
               {disposition.bulkId && disposition.kind !== 'contained' && (
                 <span className="muted">{t.inBulk}</span>

@@ -29,7 +29,10 @@ export function RegionList({ item }: { item: ReviewItem }) {
   )
 }
 
+/** The defect already says that a classifier was unsure. */
+const isUnsure = ({ name, text }: ToolValue) => name === 'class' && text === 'unsure'
+
 export const ValueBars = ({ values }: { values: ToolValue[] }) =>
-  failingFirst(values.filter(isMainValue)).map((value) => (
+  failingFirst(values.filter((it) => isMainValue(it) && !isUnsure(it))).map((value) => (
     <ValueBar key={value.name} value={value} />
   ))

@@ -27,7 +27,8 @@ export function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): s
 /** "4.02 mm", or the text. The number keeps all the digits that the tool compared with its limits. */
 export function formatReading({ name, number, unit, text }: ToolValue, t?: Texts): string {
   if (number !== undefined) return `${number}${unit === '°' ? '' : ' '}${unit}`.trim()
-  return t && name === 'class' && text === 'unsure' ? t.builtInClasses.unsure : text
+  const isBuiltIn = text === 'unsure' || text === 'no_class'
+  return t && isBuiltIn && /^(automatic_)?class$/.test(name) ? t.builtInClasses[text] : text
 }
 
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */

@@ -10,6 +10,7 @@ const guardedCommands = [
   'undo',
   'drawMissed',
   'nameDefect',
+  'noClass',
   'note',
   'help',
 ] as const
@@ -27,7 +28,7 @@ export type PlainCommand =
 
 export type Command =
   | { type: PlainCommand }
-  | { type: 'selectDefect' | 'chooseClass'; number: number }
+  | { type: 'selectDefect' | 'chooseClass' | 'choosePassingClass'; number: number }
   | { type: 'stepDefect' | 'stepItem' | 'zoom'; by: 1 | -1 }
 
 export type Key = Pick<
@@ -46,7 +47,17 @@ export type Key = Pick<
 /** The keyCode of a key that an input method editor is processing. */
 export const imeKeyCode = 229
 
+/**
+ * The keys of a classifier's passing classes, in order. The digits cannot serve, because they mean a real defect. These
+ * are the free letters that have the same place on English, German and French keyboards.
+ */
+export const passingClassKeys = ['R', 'T', 'I', 'O', 'P', 'G', 'J', 'K']
+
 const unshiftedKeys: Record<string, Command> = {
+  ...Object.fromEntries(
+    passingClassKeys.map((key, i) => [`Key${key}`, { type: 'choosePassingClass', number: i + 1 }]),
+  ),
+  KeyV: { type: 'noClass' },
   KeyF: { type: 'false_call' },
   KeyD: { type: 'real' },
   KeyS: { type: 'inconclusive' },
@@ -100,7 +111,9 @@ function lookUp({ key, code, shiftKey }: Key): Command | undefined {
 }
 
 export const isGuarded = (command: Command) =>
-  command.type === 'chooseClass' || guardedCommands.some((type) => type === command.type)
+  command.type === 'chooseClass' ||
+  command.type === 'choosePassingClass' ||
+  guardedCommands.some((type) => type === command.type)
 
 type Target = { tagName?: string; isContentEditable?: boolean } | null
 

@@ -122,6 +122,8 @@ const shortcutGroups = (t: Texts) => [
       ['F', t.decisionKinds.false_call],
       ['D', t.decisionKinds.real],
       ['1 – 9', t.helpClass],
+      ['R T I …', t.helpPassingClass],
+      ['V', t.helpNoClass],
       ['C', t.helpMoreClasses],
       ['S', t.helpHold],
       ['⇧ F', t.decisionKinds.judged_good],

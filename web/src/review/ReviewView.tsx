@@ -10,6 +10,7 @@ import { useKeyboard } from '../keyboard/useKeyboard.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { findNext } from '../state/queue.ts'
 import { rulesOf } from '../state/rules.ts'
+import { noClass, sortChoices } from '../state/sortChoices.ts'
 import { ImageViewer } from '../viewer/ImageViewer.tsx'
 import { defaultLayers } from '../viewer/layers.ts'
 import { useReference } from '../viewer/useReference.ts'
@@ -24,6 +25,7 @@ import { FilterBar } from './FilterBar.tsx'
 import { QueueList } from './QueueList.tsx'
 import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
 import { maxSerials, SerialDialog } from './SerialDialog.tsx'
+import { SortBar } from './SortBar.tsx'
 import { useClassNames } from './useClassNames.ts'
 
 // These do not depend on the viewport, which changes with each frame while an image is dragged.
@@ -71,6 +73,15 @@ export function ReviewView() {
     const code = rulesOf(store.recipeOf(item))[name]?.code ?? ''
     store.decide(box ? 'escape' : 'real', at, { class: name, code, box })
   }
+  const defect = item?.defects.at(defectIndex)
+  const choices = sortChoices(store.recipeOf(item), defect)
+  /** The node checks that the kind is the one that the class's rule gives. */
+  const giveClass = (rule: 'passing' | 'failing', position: number, at: number) => {
+    const given = choices?.[rule].at(position - 1)
+    if (!given) return store.showNotice('noClassOnKey')
+    const named = { class: given.name, classNumber: given.number, code: '', box: null }
+    store.decide(rule === 'passing' ? 'false_call' : 'real', at, named)
+  }
   const askForClass = (box: Box | null) => {
     classNames.refresh()
     setDrawn(item && { itemID: item.id, box })
@@ -87,8 +98,13 @@ export function ReviewView() {
       case 'drawMissed':
         return toggleDrawing()
       case 'nameDefect':
-        return item?.defects[defectIndex] ? askForClass(null) : store.showNotice('noCalledDefect')
+        return defect ? askForClass(null) : store.showNotice('noCalledDefect')
+      case 'choosePassingClass':
+        return choices && giveClass('passing', command.number, at)
+      case 'noClass':
+        return choices && decideClass(noClass, null, at)
       case 'chooseClass': {
+        if (choices) return giveClass('failing', command.number, at)
         const name = classNames.names.at(command.number - 1)
         return name ? decideClass(name, null, at) : store.showNotice('noClassOnKey')
       }
@@ -147,6 +163,7 @@ export function ReviewView() {
     onKeysIgnored: () => store.showNotice('tooFast'),
   })
 
+  const asksForClass = canDecide && !!defect && !!choices
   const closePopup = () => setPopup(undefined)
   const onBoxDrawn = (box: Box) => {
     stopDrawing()
@@ -179,8 +196,11 @@ export function ReviewView() {
                 isDrawing={isDrawing}
                 onBoxDrawn={onBoxDrawn}
               />
-              <MemoDefectStrip item={item} defectIndex={defectIndex} />
-              {canDecide && (
+              {!(asksForClass && item.defects.length === 1) && (
+                <MemoDefectStrip item={item} defectIndex={defectIndex} />
+              )}
+              {asksForClass && <SortBar {...{ item, defect, choices }} onCommand={runCommand} />}
+              {canDecide && !choices && (
                 <ClassBar item={item} names={classNames.names} onCommand={runCommand} />
               )}
             </div>

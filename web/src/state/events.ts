@@ -24,6 +24,8 @@ export type Reply<T> = { ok: true; value: T } | { ok: false; failure: Failure }
 /** What an operator says of a defect. A missed one has a box. */
 export interface NamedDefect {
   class: string
+  /** Set if the class is one of a classifier's. */
+  classNumber?: number
   code: string
   box: Box | null
 }

@@ -22,6 +22,8 @@ export interface Disposition extends DefectRef {
   class: string
   code: string
   box: wire.Box | null
+  /** Set if the operator gave the class to a classifier's region. */
+  classNumber?: number
   /** The id of the bulk decision that recorded it. */
   bulkId?: string
 }
@@ -49,6 +51,8 @@ export interface CalledDefect {
   tool: string
   /** Set if the defect is a wrong count. */
   count?: wire.WrongCount
+  /** Set if a classifier has called the defect, so that an operator can give the region its class. */
+  classEvidence?: wire.ClassEvidence
   unit: string
   verdict: Verdict
 }
@@ -129,6 +133,7 @@ function toDisposition(recorded: wire.Disposition): Disposition {
     comment: recorded.comment,
     withdrawnId: recorded.withdrawnId,
     class: recorded.class,
+    classNumber: recorded.classNumber,
     code: recorded.code,
     box: recorded.box,
     bulkId: recorded.bulkId,
@@ -221,6 +226,7 @@ function toCalledDefect(
     region: defect.region,
     tool: defect.tool,
     count: defect.count ?? undefined,
+    classEvidence: classEvidenceOf(defect, judgement),
     unit: defect.unit,
     verdict: parseVerdict(defect.verdict),
   }
@@ -234,12 +240,19 @@ export const regionResults = (result: wire.Result) => judgementOfTools(result)?.
 
 const isClass = ({ name }: wire.ToolValue) => name === 'class'
 
+/** Mirrors inspection.Judgement.ClassifiedRegion. Assay 0.4.0 recorded no evidence, so it is then empty. */
+function classEvidenceOf(defect: wire.Defect, judgement: wire.Judgement) {
+  const region = judgement.regions.find((it) => !defect.tool || it.name === defect.region)
+  const answer = region?.values.find(isClass)?.text
+  if (!answer || (defect.class !== answer && defect.class !== 'wrong_class')) return
+  return region?.classEvidence ?? { likeliest: [], unsure: '' }
+}
+
 /** Only a model gives a score. A wrong count has none, and neither has a sorted region or a tool without a model. */
 export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
   !defect.count &&
-  !judgement.regions.some(
-    (it) => it.name === defect.region && (!it.model?.name || it.values.some(isClass)),
-  )
+  !classEvidenceOf(defect, judgement) &&
+  !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
 
 export function intersectionOverUnion(a: wire.Box, b: wire.Box): number {
   const width = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1)
@@ -349,6 +362,8 @@ export function findOverruled(
   added: Disposition[],
 ): Disposition[] {
   const contradicts = (mine: Disposition, theirs: Disposition) => {
+    const changesClass = !!theirs.classNumber && mine.classNumber !== theirs.classNumber
+    if (changesClass && appliesToDefect(mine.kind) && isSameDefect(mine, theirs)) return true
     if (mine.kind === theirs.kind || theirs.kind === 'contained') return false
     if (appliesToDefect(mine.kind) && appliesToDefect(theirs.kind)) {
       return isSameDefect(mine, theirs)

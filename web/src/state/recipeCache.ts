@@ -6,6 +6,7 @@ import type { ReviewItem } from './item.ts'
 const emptyRecipe: ReviewRecipe = {
   references: [],
   classes: {},
+  sort: [],
   pxPerMm: {},
   noun: {},
   tools: {},

@@ -19,7 +19,9 @@ export const commonClasses = ['scratch', 'dent', 'crack', 'stain'] as const
 
 /** The classes that a rule calls, and no person. */
 const isBuiltIn = (name: string) =>
-  /^(missing|surplus|edge_not_found|(below|above)_limit|code_.*)$/.test(name)
+  /^(missing|surplus|unsure|wrong_class|no_class|edge_not_found|(below|above)_limit|code_.*)$/.test(
+    name,
+  )
 
 /**
  * The classes that an operator may choose, in a stable order. used are the names that the recipe's defects have had.

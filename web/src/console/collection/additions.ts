@@ -67,6 +67,7 @@ export function addImages(product: string, images: TestImage[], facts: FrameFact
     kind: 'TEST_KIND_UNDECIDED',
     boxes: [],
     classes: [],
+    proposedClasses: [],
     view,
     reference,
   }

@@ -65,8 +65,20 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
     return () => dialog.removeEventListener('cancel', keepOpen)
   }, [examples.hasUnsent])
 
+  const fromOperators: Filter = {
+    id: 'proposed',
+    title: text.fromOperators,
+    shows: ({ proposed }) => Boolean(proposed),
+  }
+  const proposals = examples.all.filter(fromOperators.shows)
+  const hasProposals = proposals.length > 0
+  const showProposals = () => {
+    setFilterID(fromOperators.id)
+    setCurrent(keyOf(proposals[0]))
+  }
   const filters: Filter[] = [
     { id: '', title: text.all, shows: () => true },
+    ...(hasProposals ? [fromOperators] : []),
     { id: 'none', title: text.noClass, shows: ({ label }) => !label },
     ...examples.classes.map(({ name: title, number }) => ({
       id: String(number),
@@ -153,6 +165,14 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
           />
         )}
         <SkippedFiles skipped={skipped} />
+        {isReady && hasProposals && (
+          <Note tone="neutral">
+            <p>{text.toConfirm(proposals.length)}</p>
+            <button className="button-secondary" onClick={showProposals}>
+              {text.showProposals}
+            </button>
+          </Note>
+        )}
         {examples.contradicted.length > 0 && (
           <Note tone="warning">{text.contradicted(examples.contradicted.join(', '))}</Note>
         )}
@@ -186,6 +206,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
                 {...{ shown, at }}
                 namesRegions={new Set(examples.all.map((it) => it.region.name)).size > 1}
                 onMove={(to) => setCurrent(keyOf(to))}
+                onConfirm={give}
                 onDigit={(digit) => give(digit && examples.classes.at(digit - 1)?.number)}
               />
             </div>

@@ -28,9 +28,11 @@ interface Props {
   onMove(to: Example): void
   /** Gets a digit from 0 to 9. */
   onDigit(digit: number): void
+  /** Gives the current example the class that an operator has proposed. */
+  onConfirm(number: number): void
 }
 
-export function CropGrid({ shown, at, namesRegions, onMove, onDigit }: Props) {
+export function CropGrid({ shown, at, namesRegions, onMove, onDigit, onConfirm }: Props) {
   const { t } = useApp()
   const text = useTexts(texts)
   const cut = useCutter()
@@ -50,8 +52,10 @@ export function CropGrid({ shown, at, namesRegions, onMove, onDigit }: Props) {
     const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -columns, ArrowDown: columns }[event.key]
     // The code names the digit also on a French keyboard, and while a Chinese input method is on.
     const digit = /^(?:Digit|Numpad)(\d)$/.exec(event.code)?.[1]
+    const proposed = shown[at]?.proposed
     if (step) onMove(shown[at + step] ?? shown[at])
     else if (digit) onDigit(Number(digit))
+    else if (event.key === 'Enter' && proposed && !event.repeat) onConfirm(proposed.number)
     else return
     event.preventDefault()
     event.stopPropagation()
@@ -75,6 +79,7 @@ export function CropGrid({ shown, at, namesRegions, onMove, onDigit }: Props) {
                 <b data-passes={label && mayPass(region, label)}>{label?.name ?? text.noClass}</b>
                 <span className="muted">{nameOf(image).split('/').at(-1)}</span>
                 {namesRegions && <span className="muted">{regionLabel(t, region.name)}</span>}
+                {example.proposed && <span>{text.proposed(example.proposed.name)}</span>}
                 {wasUnsure && <span>{text.wasUnsure}</span>}
                 {label && !isTaught && <span title={text.notTaughtWhy}>{text.notTaught}</span>}
               </button>

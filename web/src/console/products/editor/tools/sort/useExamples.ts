@@ -24,6 +24,8 @@ export interface Example {
   item: TestItem
   region: SortedRegion
   label?: SortClass
+  /** The class that an operator gave in review, until the example has a label. */
+  proposed?: SortClass
   /** False if the image is only for testing, or if the part is bad although its classes pass. */
   isTaught: boolean
   /** The line was unsure about this part. */
@@ -96,7 +98,9 @@ export function useExamples(tool: string) {
     const own = regions.map((region) => {
       const number = given[region.name] ?? findLabel(item.classes, region, regions)?.number
       const label = classesByTool.get(region.tool)?.find((it) => it.number === number)
-      return { image, item, region, label, wasUnsure }
+      const reviewed = findLabel(item.proposedClasses, region, regions)?.number
+      const proposed = classesByTool.get(region.tool)?.find((it) => it.number === reviewed)
+      return { image, item, region, label, proposed: label ? undefined : proposed, wasUnsure }
     })
     const fails = own.some(({ region, label }) => label && !mayPass(region, label))
     return own.map((it) => ({ ...it, isTaught: isWanted && (fails || !hasOtherFault(item)) }))

@@ -36,6 +36,11 @@ export const en = {
   keys: 'Click an example, and press 1 to 9. Press 0 for no class.',
   showMore: (n: number) => `Show more (${n})`,
   noCrop: 'No part found, or the image is unreadable',
+  proposed: (name: string) => `Operator: ${name}`,
+  fromOperators: 'From operators',
+  toConfirm: (count: number) =>
+    `Classes from operators that wait for you: ${count}. Press Enter to confirm one for teaching, or a digit to correct it.`,
+  showProposals: 'Go through them',
   wasUnsure: 'Was unsure',
   notTaught: 'Not taught',
   notTaughtWhy: 'The image is only for testing, or the part is bad although its classes pass.',
