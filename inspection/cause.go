@@ -9,17 +9,19 @@ import (
 // These causes say more exactly than a Reason why an image was not judged. A tool has further causes of its own, which
 // it reports with ToolResult.Refuse. The comments name the parameters.
 const (
-	CauseImageSize     ProblemCode = "IMAGE_SIZE"      // size, expected
-	CauseSizeNotStated ProblemCode = "SIZE_NOT_STATED" // size
-	CauseTooDark       ProblemCode = "TOO_DARK"        // value, limit
-	CauseTooBright     ProblemCode = "TOO_BRIGHT"      // value, limit
-	CauseLowContrast   ProblemCode = "LOW_CONTRAST"    // value, limit
-	CauseBlurred       ProblemCode = "BLURRED"         // value, limit
-	CauseShifted       ProblemCode = "SHIFTED"         // value, limit, both in pixels
-	CauseUnknownView   ProblemCode = "UNKNOWN_VIEW"    // view
-	CauseNotLocated    ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame
-	CauseWrongShape    ProblemCode = "WRONG_SHAPE"     // guard
-	CauseRegionOutside ProblemCode = "REGION_OUTSIDE"
+	CauseImageSize      ProblemCode = "IMAGE_SIZE"      // size, expected
+	CauseSizeNotStated  ProblemCode = "SIZE_NOT_STATED" // size
+	CauseTooDark        ProblemCode = "TOO_DARK"        // value, limit
+	CauseTooBright      ProblemCode = "TOO_BRIGHT"      // value, limit
+	CauseLowContrast    ProblemCode = "LOW_CONTRAST"    // value, limit
+	CauseBlurred        ProblemCode = "BLURRED"         // value, limit
+	CauseShifted        ProblemCode = "SHIFTED"         // value, limit, both in pixels
+	CauseUnknownView    ProblemCode = "UNKNOWN_VIEW"    // view
+	CauseNotLocated     ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame
+	CauseWrongShape     ProblemCode = "WRONG_SHAPE"     // guard
+	CauseRegionOutside  ProblemCode = "REGION_OUTSIDE"
+	CauseTooManyObjects ProblemCode = "TOO_MANY_OBJECTS" // value, limit
+	CauseBlankImage     ProblemCode = "BLANK_IMAGE"
 	// CauseCheckRefused stands for a tool's refusal that has no code of its own.
 	CauseCheckRefused ProblemCode = "CHECK_REFUSED"
 )

@@ -106,7 +106,7 @@ type PartValue struct {
 func (s *PartSummary) addValues(r *Result) {
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
-			if v.Name == ValueAutomaticClass {
+			if v.Name == ValueAutomaticClass || g.countsOverruledClass(v.Name) {
 				continue // A PLC must not sort by a class that is known to be wrong.
 			}
 			if s.Values = cmp.Or(s.Values, new([]PartValue)); len(*s.Values) < MaxPartValues {

@@ -68,6 +68,7 @@ func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
 		Number: proto.FromInt(l.Number),
 		Name:   l.Name,
 		Fails:  l.Fails,
+		Object: l.Object,
 	}
 }
 

@@ -501,7 +501,9 @@ type Defect struct {
 	// shows where it was measured, for example at a burr. If there is no particular spot, the box covers the region.
 	Value *ToolValue `protobuf:"bytes,17,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	// The region's row and column, if the region is part of a grid.
-	Cell          *Cell `protobuf:"bytes,18,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
+	Cell *Cell `protobuf:"bytes,18,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
+	// The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+	Object        int32 `protobuf:"varint,19,opt,name=object,proto3" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +662,13 @@ func (x *Defect) GetCell() *Cell {
 		return x.Cell
 	}
 	return nil
+}
+
+func (x *Defect) GetObject() int32 {
+	if x != nil {
+		return x.Object
+	}
+	return 0
 }
 
 // The position of a region within a grid of repeated regions. The position also appears in the region's name, as in
@@ -862,6 +871,9 @@ type RegionResult struct {
 	Cell *Cell `protobuf:"bytes,11,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
 	// Why this region could not be judged. Absent if the cause lies in the whole image.
 	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	// The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those
+	// of the worst object, and `values` count the objects.
+	Objects []*ObjectResult `protobuf:"bytes,23,rep,name=objects,proto3" json:"objects,omitempty"`
 	// Absent unless a classifier has flagged the region.
 	ClassEvidence *ClassEvidence `protobuf:"bytes,40,opt,name=class_evidence,json=classEvidence,proto3,oneof" json:"class_evidence,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -982,7 +994,132 @@ func (x *RegionResult) GetCause() *Problem {
 	return nil
 }
 
+func (x *RegionResult) GetObjects() []*ObjectResult {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
 func (x *RegionResult) GetClassEvidence() *ClassEvidence {
+	if x != nil {
+		return x.ClassEvidence
+	}
+	return nil
+}
+
+// The result for one of the objects in an image.
+type ObjectResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+	Number int32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// The object's bounding box, in pixels of the frame.
+	Box *Box `protobuf:"bytes,2,opt,name=box,proto3" json:"box,omitempty"`
+	// A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`.
+	Class string `protobuf:"bytes,3,opt,name=class,proto3" json:"class,omitempty"`
+	// The highest defect score on the object, as in RegionResult.
+	Score float64 `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
+	// The verdict for this object alone.
+	Verdict Verdict `protobuf:"varint,5,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
+	// A taught classifier's values for this object.
+	Values []*ToolValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
+	// The class that a detector gave the object when it found it. Empty for an object from a count.
+	FinderClass string `protobuf:"bytes,7,opt,name=finder_class,json=finderClass,proto3" json:"finder_class,omitempty"`
+	// The detector's score, or 1 for an object from a count.
+	FinderScore float64 `protobuf:"fixed64,8,opt,name=finder_score,json=finderScore,proto3" json:"finder_score,omitempty"`
+	// Absent unless a classifier has flagged the object.
+	ClassEvidence *ClassEvidence `protobuf:"bytes,9,opt,name=class_evidence,json=classEvidence,proto3,oneof" json:"class_evidence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectResult) Reset() {
+	*x = ObjectResult{}
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectResult) ProtoMessage() {}
+
+func (x *ObjectResult) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectResult.ProtoReflect.Descriptor instead.
+func (*ObjectResult) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ObjectResult) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ObjectResult) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *ObjectResult) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *ObjectResult) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
+func (x *ObjectResult) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *ObjectResult) GetValues() []*ToolValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ObjectResult) GetFinderClass() string {
+	if x != nil {
+		return x.FinderClass
+	}
+	return ""
+}
+
+func (x *ObjectResult) GetFinderScore() float64 {
+	if x != nil {
+		return x.FinderScore
+	}
+	return 0
+}
+
+func (x *ObjectResult) GetClassEvidence() *ClassEvidence {
 	if x != nil {
 		return x.ClassEvidence
 	}
@@ -1004,7 +1141,7 @@ type ClassEvidence struct {
 
 func (x *ClassEvidence) Reset() {
 	*x = ClassEvidence{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1153,7 @@ func (x *ClassEvidence) String() string {
 func (*ClassEvidence) ProtoMessage() {}
 
 func (x *ClassEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1166,7 @@ func (x *ClassEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassEvidence.ProtoReflect.Descriptor instead.
 func (*ClassEvidence) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClassEvidence) GetLikeliest() []int32 {
@@ -1060,7 +1197,7 @@ type Edge struct {
 
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1209,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1222,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Edge) GetFrom() *Point {
@@ -1119,7 +1256,7 @@ type Point struct {
 
 func (x *Point) Reset() {
 	*x = Point{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1268,7 @@ func (x *Point) String() string {
 func (*Point) ProtoMessage() {}
 
 func (x *Point) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1281,7 @@ func (x *Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Point.ProtoReflect.Descriptor instead.
 func (*Point) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Point) GetX() float64 {
@@ -1185,7 +1322,7 @@ type ToolValue struct {
 
 func (x *ToolValue) Reset() {
 	*x = ToolValue{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1334,7 @@ func (x *ToolValue) String() string {
 func (*ToolValue) ProtoMessage() {}
 
 func (x *ToolValue) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1347,7 @@ func (x *ToolValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToolValue.ProtoReflect.Descriptor instead.
 func (*ToolValue) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ToolValue) GetName() string {
@@ -1289,7 +1426,7 @@ type CodeReading struct {
 
 func (x *CodeReading) Reset() {
 	*x = CodeReading{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1301,7 +1438,7 @@ func (x *CodeReading) String() string {
 func (*CodeReading) ProtoMessage() {}
 
 func (x *CodeReading) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1314,7 +1451,7 @@ func (x *CodeReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
 func (*CodeReading) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CodeReading) GetTool() string {
@@ -1396,7 +1533,7 @@ type Pose struct {
 
 func (x *Pose) Reset() {
 	*x = Pose{}
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1545,7 @@ func (x *Pose) String() string {
 func (*Pose) ProtoMessage() {}
 
 func (x *Pose) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1558,7 @@ func (x *Pose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pose.ProtoReflect.Descriptor instead.
 func (*Pose) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Pose) GetX() float64 {
@@ -1466,7 +1603,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1615,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1628,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -1532,7 +1669,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1544,7 +1681,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1557,7 +1694,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -1616,7 +1753,7 @@ type ImageStats struct {
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1765,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1778,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -1738,7 +1875,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1887,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1900,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -1836,7 +1973,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +1985,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +1998,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1900,7 +2037,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1912,7 +2049,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1925,7 +2062,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1993,7 +2130,7 @@ type Judgement struct {
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2142,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2155,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -2173,7 +2310,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2322,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2335,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -2244,7 +2381,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2393,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2406,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -2330,7 +2467,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_assay_v1_types_proto_msgTypes[22]
+	mi := &file_assay_v1_types_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2342,7 +2479,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[22]
+	mi := &file_assay_v1_types_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2355,7 +2492,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Rate) GetValue() float64 {
@@ -2413,7 +2550,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_assay_v1_types_proto_msgTypes[23]
+	mi := &file_assay_v1_types_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2425,7 +2562,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[23]
+	mi := &file_assay_v1_types_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2438,7 +2575,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Problem) GetCode() string {
@@ -2484,7 +2621,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x02x1\x18\x01 \x01(\x01R\x02x1\x12\x0e\n" +
 	"\x02y1\x18\x02 \x01(\x01R\x02y1\x12\x0e\n" +
 	"\x02x2\x18\x03 \x01(\x01R\x02x2\x12\x0e\n" +
-	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xd9\x04\n" +
+	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xf1\x04\n" +
 	"\x06Defect\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
@@ -2504,7 +2641,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x05count\x18\x0f \x01(\v2\x14.assay.v1.WrongCountR\x05count\x12)\n" +
 	"\apolygon\x18\x10 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12.\n" +
 	"\x05value\x18\x11 \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01\x12'\n" +
-	"\x04cell\x18\x12 \x01(\v2\x0e.assay.v1.CellH\x01R\x04cell\x88\x01\x01B\b\n" +
+	"\x04cell\x18\x12 \x01(\v2\x0e.assay.v1.CellH\x01R\x04cell\x88\x01\x01\x12\x16\n" +
+	"\x06object\x18\x13 \x01(\x05R\x06objectB\b\n" +
 	"\x06_valueB\a\n" +
 	"\x05_cell\"0\n" +
 	"\x04Cell\x12\x10\n" +
@@ -2518,7 +2656,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x96\x04\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xc8\x04\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -2532,10 +2670,22 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\awarning\x18\n" +
 	" \x01(\tR\awarning\x12'\n" +
 	"\x04cell\x18\v \x01(\v2\x0e.assay.v1.CellH\x00R\x04cell\x88\x01\x01\x12,\n" +
-	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x01R\x05cause\x88\x01\x01\x12C\n" +
+	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x01R\x05cause\x88\x01\x01\x120\n" +
+	"\aobjects\x18\x17 \x03(\v2\x16.assay.v1.ObjectResultR\aobjects\x12C\n" +
 	"\x0eclass_evidence\x18( \x01(\v2\x17.assay.v1.ClassEvidenceH\x02R\rclassEvidence\x88\x01\x01B\a\n" +
 	"\x05_cellB\b\n" +
 	"\x06_causeB\x11\n" +
+	"\x0f_class_evidence\"\xeb\x02\n" +
+	"\fObjectResult\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x1f\n" +
+	"\x03box\x18\x02 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
+	"\x05class\x18\x03 \x01(\tR\x05class\x12\x14\n" +
+	"\x05score\x18\x04 \x01(\x01R\x05score\x12+\n" +
+	"\averdict\x18\x05 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12+\n" +
+	"\x06values\x18\x06 \x03(\v2\x13.assay.v1.ToolValueR\x06values\x12!\n" +
+	"\ffinder_class\x18\a \x01(\tR\vfinderClass\x12!\n" +
+	"\ffinder_score\x18\b \x01(\x01R\vfinderScore\x12C\n" +
+	"\x0eclass_evidence\x18\t \x01(\v2\x17.assay.v1.ClassEvidenceH\x00R\rclassEvidence\x88\x01\x01B\x11\n" +
 	"\x0f_class_evidence\"E\n" +
 	"\rClassEvidence\x12\x1c\n" +
 	"\tlikeliest\x18\x01 \x03(\x05R\tlikeliest\x12\x16\n" +
@@ -2711,7 +2861,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2725,82 +2875,88 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*CountRange)(nil),            // 9: assay.v1.CountRange
 	(*WrongCount)(nil),            // 10: assay.v1.WrongCount
 	(*RegionResult)(nil),          // 11: assay.v1.RegionResult
-	(*ClassEvidence)(nil),         // 12: assay.v1.ClassEvidence
-	(*Edge)(nil),                  // 13: assay.v1.Edge
-	(*Point)(nil),                 // 14: assay.v1.Point
-	(*ToolValue)(nil),             // 15: assay.v1.ToolValue
-	(*CodeReading)(nil),           // 16: assay.v1.CodeReading
-	(*Pose)(nil),                  // 17: assay.v1.Pose
-	(*Mask)(nil),                  // 18: assay.v1.Mask
-	(*Heatmap)(nil),               // 19: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 20: assay.v1.ImageStats
-	(*Timings)(nil),               // 21: assay.v1.Timings
-	(*ModelRef)(nil),              // 22: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 23: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 24: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 25: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 26: assay.v1.StationHolder
-	(*Rate)(nil),                  // 27: assay.v1.Rate
-	(*Problem)(nil),               // 28: assay.v1.Problem
-	nil,                           // 29: assay.v1.CodeReading.ProductEntry
-	nil,                           // 30: assay.v1.Problem.ParamsEntry
-	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
+	(*ObjectResult)(nil),          // 12: assay.v1.ObjectResult
+	(*ClassEvidence)(nil),         // 13: assay.v1.ClassEvidence
+	(*Edge)(nil),                  // 14: assay.v1.Edge
+	(*Point)(nil),                 // 15: assay.v1.Point
+	(*ToolValue)(nil),             // 16: assay.v1.ToolValue
+	(*CodeReading)(nil),           // 17: assay.v1.CodeReading
+	(*Pose)(nil),                  // 18: assay.v1.Pose
+	(*Mask)(nil),                  // 19: assay.v1.Mask
+	(*Heatmap)(nil),               // 20: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 21: assay.v1.ImageStats
+	(*Timings)(nil),               // 22: assay.v1.Timings
+	(*ModelRef)(nil),              // 23: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 24: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 25: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 26: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 27: assay.v1.StationHolder
+	(*Rate)(nil),                  // 28: assay.v1.Rate
+	(*Problem)(nil),               // 29: assay.v1.Problem
+	nil,                           // 30: assay.v1.CodeReading.ProductEntry
+	nil,                           // 31: assay.v1.Problem.ParamsEntry
+	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	18, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	19, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
 	10, // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
-	14, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
-	15, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
+	15, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
+	16, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
 	8,  // 8: assay.v1.Defect.cell:type_name -> assay.v1.Cell
 	9,  // 9: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	22, // 10: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	23, // 10: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
 	6,  // 11: assay.v1.RegionResult.box:type_name -> assay.v1.Box
 	6,  // 12: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 13: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	15, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	13, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
+	16, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	14, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
 	8,  // 16: assay.v1.RegionResult.cell:type_name -> assay.v1.Cell
-	28, // 17: assay.v1.RegionResult.cause:type_name -> assay.v1.Problem
-	12, // 18: assay.v1.RegionResult.class_evidence:type_name -> assay.v1.ClassEvidence
-	14, // 19: assay.v1.Edge.from:type_name -> assay.v1.Point
-	14, // 20: assay.v1.Edge.to:type_name -> assay.v1.Point
-	29, // 21: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 22: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	17, // 23: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	31, // 24: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	31, // 25: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	31, // 26: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	31, // 27: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	31, // 28: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	31, // 29: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	31, // 30: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	31, // 31: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 32: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 33: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 34: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 35: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	20, // 36: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	22, // 37: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	23, // 38: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	21, // 39: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	32, // 40: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	19, // 41: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	11, // 42: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	16, // 43: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	28, // 44: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
-	0,  // 45: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 46: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	30, // 47: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
-	48, // [48:48] is the sub-list for method output_type
-	48, // [48:48] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	29, // 17: assay.v1.RegionResult.cause:type_name -> assay.v1.Problem
+	12, // 18: assay.v1.RegionResult.objects:type_name -> assay.v1.ObjectResult
+	13, // 19: assay.v1.RegionResult.class_evidence:type_name -> assay.v1.ClassEvidence
+	6,  // 20: assay.v1.ObjectResult.box:type_name -> assay.v1.Box
+	0,  // 21: assay.v1.ObjectResult.verdict:type_name -> assay.v1.Verdict
+	16, // 22: assay.v1.ObjectResult.values:type_name -> assay.v1.ToolValue
+	13, // 23: assay.v1.ObjectResult.class_evidence:type_name -> assay.v1.ClassEvidence
+	15, // 24: assay.v1.Edge.from:type_name -> assay.v1.Point
+	15, // 25: assay.v1.Edge.to:type_name -> assay.v1.Point
+	30, // 26: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 27: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	18, // 28: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	32, // 29: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	32, // 30: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	32, // 31: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	32, // 32: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	32, // 33: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	32, // 34: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	32, // 35: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	32, // 36: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 37: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 38: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 39: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 40: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	21, // 41: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	23, // 42: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	24, // 43: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	22, // 44: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	33, // 45: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	20, // 46: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	11, // 47: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	17, // 48: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	29, // 49: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
+	0,  // 50: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 51: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	31, // 52: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2810,15 +2966,16 @@ func file_assay_v1_types_proto_init() {
 	}
 	file_assay_v1_types_proto_msgTypes[2].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
-	file_assay_v1_types_proto_msgTypes[10].OneofWrappers = []any{}
-	file_assay_v1_types_proto_msgTypes[19].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[7].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[11].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
