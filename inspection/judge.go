@@ -145,6 +145,8 @@ type evaluation struct {
 	values  []Value
 	edges   []Edge
 	warning string
+	// classEvidence has the same meaning as in [RegionResult].
+	classEvidence *ClassEvidence
 
 	object  *ObjectResult  // object is the object being judged, or nil. Only its number and its finder's answer are set.
 	objects []ObjectResult // objects contains the results so far, if the region being judged has an ObjectRule.

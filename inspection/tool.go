@@ -160,6 +160,8 @@ type RegionResult struct {
 	Cause Problem `json:"cause,omitzero"`
 	// Objects lists the objects of a region with an ObjectRule. Verdict and Score are then those of the worst object.
 	Objects []ObjectResult `json:"objects,omitempty"`
+	// ClassEvidence is nil unless a classifier has flagged the region.
+	ClassEvidence *ClassEvidence `json:"class_evidence,omitempty"`
 }
 
 // Box returns the smallest box around the region.

@@ -70,8 +70,10 @@ type Recipe struct {
 	EjectOnly bool `protobuf:"varint,27,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
 	// The names of the classes into which the recipe's classifiers sort.
 	ClassifierClasses []string `protobuf:"bytes,100,rep,name=classifier_classes,json=classifierClasses,proto3" json:"classifier_classes,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The classes of a recipe that sorts the whole image, in the recipe's order.
+	Sort          []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Recipe) Reset() {
@@ -258,6 +260,76 @@ func (x *Recipe) GetClassifierClasses() []string {
 	return nil
 }
 
+func (x *Recipe) GetSort() []*SortClass {
+	if x != nil {
+		return x.Sort
+	}
+	return nil
+}
+
+// One class of a taught classifier.
+type SortClass struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The number that identifies the class to the model and to a PLC.
+	Number int32 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	// True if the class passes in a region that demands no particular class.
+	Pass          bool `protobuf:"varint,3,opt,name=pass,proto3" json:"pass,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SortClass) Reset() {
+	*x = SortClass{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SortClass) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SortClass) ProtoMessage() {}
+
+func (x *SortClass) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SortClass.ProtoReflect.Descriptor instead.
+func (*SortClass) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *SortClass) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SortClass) GetNumber() int32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *SortClass) GetPass() bool {
+	if x != nil {
+		return x.Pass
+	}
+	return false
+}
+
 // One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
 type Tool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -280,14 +352,16 @@ type Tool struct {
 	// The values to which the names for "too_low" and "too_high" apply.
 	NamedValues []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`
 	// The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
-	NumberNames   []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
+	NumberNames []string `protobuf:"bytes,90,rep,name=number_names,json=numberNames,proto3" json:"number_names,omitempty"`
+	// The classes of a taught classifier, in the recipe's order. Empty for any other tool.
+	Sort          []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Tool) Reset() {
 	*x = Tool{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -299,7 +373,7 @@ func (x *Tool) String() string {
 func (*Tool) ProtoMessage() {}
 
 func (x *Tool) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -312,7 +386,7 @@ func (x *Tool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tool.ProtoReflect.Descriptor instead.
 func (*Tool) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Tool) GetModelSelector() string {
@@ -378,6 +452,13 @@ func (x *Tool) GetNumberNames() []string {
 	return nil
 }
 
+func (x *Tool) GetSort() []*SortClass {
+	if x != nil {
+		return x.Sort
+	}
+	return nil
+}
+
 // What the plant calls one of a tool's faults.
 type FaultName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -391,7 +472,7 @@ type FaultName struct {
 
 func (x *FaultName) Reset() {
 	*x = FaultName{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -403,7 +484,7 @@ func (x *FaultName) String() string {
 func (*FaultName) ProtoMessage() {}
 
 func (x *FaultName) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -416,7 +497,7 @@ func (x *FaultName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultName.ProtoReflect.Descriptor instead.
 func (*FaultName) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FaultName) GetCode() string {
@@ -464,7 +545,7 @@ type ClassRule struct {
 
 func (x *ClassRule) Reset() {
 	*x = ClassRule{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +557,7 @@ func (x *ClassRule) String() string {
 func (*ClassRule) ProtoMessage() {}
 
 func (x *ClassRule) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +570,7 @@ func (x *ClassRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRule.ProtoReflect.Descriptor instead.
 func (*ClassRule) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClassRule) GetIgnore() bool {
@@ -584,6 +665,8 @@ type Region struct {
 	Polygon []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
 	// The name of the tool that checks this region. Empty if the region only includes or excludes an area.
 	Tool string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The only class of a classifier that passes in this region. Empty if the classes' own rules apply.
+	Demand string `protobuf:"bytes,40,opt,name=demand,proto3" json:"demand,omitempty"`
 	// Present if the region stands for each object that another region finds. `polygon` is then that of the other region.
 	Each          *ObjectRule `protobuf:"bytes,7,opt,name=each,proto3,oneof" json:"each,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -592,7 +675,7 @@ type Region struct {
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -604,7 +687,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -617,7 +700,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Region) GetName() string {
@@ -662,6 +745,13 @@ func (x *Region) GetTool() string {
 	return ""
 }
 
+func (x *Region) GetDemand() string {
+	if x != nil {
+		return x.Demand
+	}
+	return ""
+}
+
 func (x *Region) GetEach() *ObjectRule {
 	if x != nil {
 		return x.Each
@@ -688,7 +778,7 @@ type ObjectRule struct {
 
 func (x *ObjectRule) Reset() {
 	*x = ObjectRule{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +790,7 @@ func (x *ObjectRule) String() string {
 func (*ObjectRule) ProtoMessage() {}
 
 func (x *ObjectRule) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +803,7 @@ func (x *ObjectRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectRule.ProtoReflect.Descriptor instead.
 func (*ObjectRule) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ObjectRule) GetOf() string {
@@ -759,7 +849,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +861,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +874,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 type ListRecipesResponse struct {
@@ -800,7 +890,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +902,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +915,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -860,7 +950,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -872,7 +962,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -885,7 +975,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -914,7 +1004,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -926,7 +1016,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -939,7 +1029,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -978,7 +1068,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -990,7 +1080,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1003,7 +1093,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -1035,7 +1125,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1047,7 +1137,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1060,7 +1150,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -1073,7 +1163,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1175,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1188,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -1119,7 +1209,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1221,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1234,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1174,7 +1264,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1276,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1289,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1244,7 +1334,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1346,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1359,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1326,7 +1416,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1428,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1441,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1386,7 +1476,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1488,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1501,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1461,7 +1551,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1563,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1576,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1507,7 +1597,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xf6\b\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9f\t\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1535,7 +1625,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x06number\x18\x15 \x01(\rR\x06number\x12\x1d\n" +
 	"\n" +
 	"eject_only\x18\x1b \x01(\bR\tejectOnly\x12-\n" +
-	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x1aO\n" +
+	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x12'\n" +
+	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
@@ -1548,7 +1639,11 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"K\n" +
+	"\tSortClass\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x05R\x06number\x12\x12\n" +
+	"\x04pass\x18\x03 \x01(\bR\x04pass\"\x99\x04\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
@@ -1559,7 +1654,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"setsSerial\x122\n" +
 	"\x06faults\x18\x1e \x03(\v2\x1a.assay.v1.Tool.FaultsEntryR\x06faults\x12!\n" +
 	"\fnamed_values\x18\x1f \x03(\tR\vnamedValues\x12!\n" +
-	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x1aO\n" +
+	"\fnumber_names\x18Z \x03(\tR\vnumberNames\x12'\n" +
+	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1aN\n" +
@@ -1588,14 +1684,15 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"present_at\x18\v \x01(\x01R\tpresentAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xed\x01\n" +
 	"\x06Region\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
 	"\aexclude\x18\x03 \x01(\bR\aexclude\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
 	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
-	"\x04tool\x18\x06 \x01(\tR\x04tool\x12-\n" +
+	"\x04tool\x18\x06 \x01(\tR\x04tool\x12\x16\n" +
+	"\x06demand\x18( \x01(\tR\x06demand\x12-\n" +
 	"\x04each\x18\a \x01(\v2\x14.assay.v1.ObjectRuleH\x00R\x04each\x88\x01\x01B\a\n" +
 	"\x05_each\"w\n" +
 	"\n" +
@@ -1670,95 +1767,98 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
-	(*Tool)(nil),                          // 1: assay.v1.Tool
-	(*FaultName)(nil),                     // 2: assay.v1.FaultName
-	(*ClassRule)(nil),                     // 3: assay.v1.ClassRule
-	(*Region)(nil),                        // 4: assay.v1.Region
-	(*ObjectRule)(nil),                    // 5: assay.v1.ObjectRule
-	(*ListRecipesRequest)(nil),            // 6: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),           // 7: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),              // 8: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),             // 9: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                  // 10: assay.v1.TemplateFile
-	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 17: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 18: assay.v1.RetireRecipeResponse
-	nil,                                   // 19: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 20: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 21: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 22: assay.v1.Recipe.NounEntry
-	nil,                                   // 23: assay.v1.Tool.ClassesEntry
-	nil,                                   // 24: assay.v1.Tool.FaultsEntry
-	nil,                                   // 25: assay.v1.FaultName.LabelsEntry
-	nil,                                   // 26: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 27: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 28: assay.v1.ModelRef
-	(Verdict)(0),                          // 29: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 30: google.protobuf.Duration
-	(*Problem)(nil),                       // 31: assay.v1.Problem
-	(*Revision)(nil),                      // 32: assay.v1.Revision
-	(*CountRange)(nil),                    // 33: assay.v1.CountRange
-	(*Point)(nil),                         // 34: assay.v1.Point
+	(*SortClass)(nil),                     // 1: assay.v1.SortClass
+	(*Tool)(nil),                          // 2: assay.v1.Tool
+	(*FaultName)(nil),                     // 3: assay.v1.FaultName
+	(*ClassRule)(nil),                     // 4: assay.v1.ClassRule
+	(*Region)(nil),                        // 5: assay.v1.Region
+	(*ObjectRule)(nil),                    // 6: assay.v1.ObjectRule
+	(*ListRecipesRequest)(nil),            // 7: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 8: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 9: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 10: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 11: assay.v1.TemplateFile
+	(*ListAllRecipeRevisionsRequest)(nil), // 12: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 13: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 14: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 15: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 16: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 17: assay.v1.ApplyRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 18: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 19: assay.v1.RetireRecipeResponse
+	nil,                                   // 20: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 21: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 22: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 23: assay.v1.Recipe.NounEntry
+	nil,                                   // 24: assay.v1.Tool.ClassesEntry
+	nil,                                   // 25: assay.v1.Tool.FaultsEntry
+	nil,                                   // 26: assay.v1.FaultName.LabelsEntry
+	nil,                                   // 27: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 28: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 29: assay.v1.ModelRef
+	(Verdict)(0),                          // 30: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 31: google.protobuf.Duration
+	(*Problem)(nil),                       // 32: assay.v1.Problem
+	(*Revision)(nil),                      // 33: assay.v1.Revision
+	(*CountRange)(nil),                    // 34: assay.v1.CountRange
+	(*Point)(nil),                         // 35: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	27, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	28, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	29, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	30, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	31, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
-	32, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	19, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	20, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
-	4,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	21, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	22, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	28, // 11: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	23, // 12: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	24, // 13: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
-	25, // 14: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
-	26, // 15: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	33, // 16: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	34, // 17: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	5,  // 18: assay.v1.Region.each:type_name -> assay.v1.ObjectRule
-	0,  // 19: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	31, // 20: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
-	0,  // 21: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	10, // 22: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	32, // 23: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	32, // 24: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	10, // 25: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	10, // 26: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	32, // 27: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	32, // 28: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	3,  // 29: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	1,  // 30: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	3,  // 31: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	2,  // 32: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
-	6,  // 33: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	8,  // 34: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	11, // 35: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	13, // 36: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	15, // 37: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	17, // 38: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	7,  // 39: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	9,  // 40: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	12, // 41: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	14, // 42: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	16, // 43: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	18, // 44: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	39, // [39:45] is the sub-list for method output_type
-	33, // [33:39] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	28, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	29, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	30, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	31, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	32, // 4: assay.v1.Recipe.problems:type_name -> assay.v1.Problem
+	33, // 5: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	20, // 6: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	21, // 7: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	5,  // 8: assay.v1.Recipe.regions:type_name -> assay.v1.Region
+	22, // 9: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	23, // 10: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	1,  // 11: assay.v1.Recipe.sort:type_name -> assay.v1.SortClass
+	29, // 12: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	24, // 13: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	25, // 14: assay.v1.Tool.faults:type_name -> assay.v1.Tool.FaultsEntry
+	1,  // 15: assay.v1.Tool.sort:type_name -> assay.v1.SortClass
+	26, // 16: assay.v1.FaultName.labels:type_name -> assay.v1.FaultName.LabelsEntry
+	27, // 17: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	34, // 18: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	35, // 19: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	6,  // 20: assay.v1.Region.each:type_name -> assay.v1.ObjectRule
+	0,  // 21: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	32, // 22: assay.v1.ListRecipesResponse.coded_problems:type_name -> assay.v1.Problem
+	0,  // 23: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	11, // 24: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	33, // 25: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	33, // 26: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	11, // 27: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	11, // 28: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	33, // 29: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	33, // 30: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	4,  // 31: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 32: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	4,  // 33: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	3,  // 34: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	7,  // 35: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	9,  // 36: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	12, // 37: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	14, // 38: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	16, // 39: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	18, // 40: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	8,  // 41: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	10, // 42: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	13, // 43: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	15, // 44: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	17, // 45: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	19, // 46: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	41, // [41:47] is the sub-list for method output_type
+	35, // [35:41] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1769,14 +1869,14 @@ func file_assay_v1_recipes_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_recipes_proto_msgTypes[4].OneofWrappers = []any{}
+	file_assay_v1_recipes_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
