@@ -20,8 +20,9 @@ type Manifest struct {
 	// The class names, in the order in which the graph outputs the classes. Recipes refer to classes by these names.
 	// Required.
 	Labels []string `yaml:"labels"`
-	// Marks a taught classifier, and gives the number of each class in the order of `labels`. One more label, `unsure`,
-	// comes last, and no class counts if that label scores 0.5 or more. A recipe must use the model with `sort`.
+	// Marks a taught classifier, and gives the number of each class in the order of `labels`. The label `unsure` follows
+	// the classes, and no class counts if that label scores 0.5 or more. After it may come one label for each reason,
+	// such as `unsure:missing`. A recipe must use the model with `sort`.
 	// Teaching writes this list. Values: 1 to 32767.
 	ClassNumbers []int `yaml:"class_numbers"`
 	// Settings for non-maximum suppression, which removes overlapping detections. Overlap is measured in pixels of the

@@ -11008,6 +11008,19 @@ components:
       required:
         - first
         - second
+    ClassRegions:
+      type: object
+      properties:
+        class:
+          type: string
+        regions:
+          type: array
+          items:
+            type: string
+      description: The name of a class, and the names of some regions.
+      required:
+        - class
+        - regions
     ClassReport:
       type: object
       properties:
@@ -11039,11 +11052,8 @@ components:
         unseen:
           type: array
           items:
-            $ref: '#/components/schemas/RegionClasses'
-          description: The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings.
-        allClassesPass:
-          type: boolean
-          description: True if no class fails everywhere, so that none can stand for an image without a part.
+            $ref: '#/components/schemas/ClassRegions'
+          description: The classes that must fail in regions that have no example of them. The model may have learned to recognise such a region by its surroundings.
       description: The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
       required:
         - classes
@@ -11052,7 +11062,6 @@ components:
         - backgroundDiffers
         - parts
         - unseen
-        - allClassesPass
     ClassRule:
       type: object
       properties:
@@ -16949,19 +16958,6 @@ components:
         - unit
         - polygon
         - tool
-    RegionClasses:
-      type: object
-      properties:
-        region:
-          type: string
-        classes:
-          type: array
-          items:
-            type: string
-      description: A region, and the names of some classes.
-      required:
-        - region
-        - classes
     RegionResult:
       type: object
       properties:
@@ -19608,7 +19604,7 @@ components:
           type: array
           items:
             type: string
-          description: What a person should know, such as the images that were left out.
+          description: What a person should know, such as the images that were left out. The notes that begin with "Warning:" come first. They put `classes.background_differs` and `classes.unseen` into English.
         changes:
           type: array
           items:

@@ -40,7 +40,7 @@ type Example struct {
 	Name  string // unique within a request
 	Class string
 	// Part identifies the physical part, or else the image from which several crops were cut. Cross-validation holds
-	// out all examples of a part together. An example without a Part is held out alone.
+	// out all examples of a part together. Near duplicates count as one part, even without a Part.
 	Part  string
 	Image inspection.Image
 	// Load may be set instead of Image, so that large images need not all be in memory. It is called several times,
@@ -84,7 +84,13 @@ type SortModel struct {
 	PartTime time.Duration // PartTime is the CPU time that the backbone takes for all regions of a part.
 	Budget   time.Duration // Budget is a value for the recipe's budget that allows for PartTime.
 
+	// Parts has the number of different parts of each class. Near duplicates count as one part.
+	Parts []int
+	// BackgroundDiffers lists the pairs of classes that the background alone tells apart.
+	BackgroundDiffers [][2]string
+
 	classifier *taught.Classifier
+	groups     grouping // the examples that cross-validation has held out together
 }
 
 // TrainClassifier teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
@@ -99,12 +105,11 @@ func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *So
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, rt.Close()) }()
-	tolerance := max(equalShare*float64(len(req.Examples)), equalLoss)
 	ratio := req.aspectRatio()
 	for _, side := range req.sides() {
 		e := taught.Extractor{Size: taught.SizeFor(ratio, side), DINO: dino, Int8: dino != nil}
 		fits := len(req.Examples)*e.Size.Patches() <= maxSortPatches
-		if best != nil && (best.classifier.Loss() <= tolerance || !fits) {
+		if best != nil && (best.classifier.Loss() <= best.tolerance() || !fits) {
 			break
 		}
 		if !fits {
@@ -118,7 +123,7 @@ func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *So
 		if err := m.fit(ctx, rt, cfg.Cache, e, req); err != nil {
 			return nil, err
 		}
-		if best == nil || m.classifier.Loss() < best.classifier.Loss()-tolerance {
+		if best == nil || m.classifier.Loss() < best.classifier.Loss()-best.tolerance() {
 			best = m
 		}
 	}
@@ -126,7 +131,28 @@ func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *So
 		return nil, err
 	}
 	best.summarize()
-	return best, nil
+	return best, best.compareBackgrounds()
+}
+
+// tolerance returns by how much another size must lower the loss to be more accurate. If each part was photographed
+// three times, one unsure part adds 3 to the loss, so the tolerance grows with the frames of a part.
+func (m *SortModel) tolerance() float64 {
+	all := taught.Indices(len(m.Examples))
+	frames := float64(len(m.knownParts().split(all))) / float64(len(m.groups.split(all)))
+	return max(equalShare*float64(len(all)), equalLoss*frames)
+}
+
+// compareBackgrounds sets m.BackgroundDiffers.
+func (m *SortModel) compareBackgrounds() error {
+	var images []*image.NRGBA
+	for _, x := range m.Examples {
+		images = append(images, x.Resized)
+	}
+	pairs, err := m.classifier.BackgroundPairs(images)
+	for _, pair := range pairs {
+		m.BackgroundDiffers = append(m.BackgroundDiffers, [2]string{m.Classes[pair[0]].Name, m.Classes[pair[1]].Name})
+	}
+	return err
 }
 
 func (r SortRequest) grade() taught.Grade {
@@ -167,6 +193,7 @@ func (m *SortModel) fit(
 	ctx context.Context, rt *ort.Runtime, cache *diskcache.Cache, e taught.Extractor, req SortRequest,
 ) error {
 	examples := make([]taught.SortExample, len(m.Examples))
+	embeddings := make([]taught.Embedding, len(examples))
 	times := make([]time.Duration, len(examples))
 	step := countSteps(ctx, len(examples), req.Progress)
 	graph := tensorGraph{
@@ -177,15 +204,18 @@ func (m *SortModel) fit(
 	}
 	input := func(i int) []byte { return tensorOf(m.Examples[i].Resized) }
 	err := graph.run(ctx, rt, len(examples), input, func(i int, features []float32) {
-		examples[i] = taught.SortExample{
-			Features: slices.Clone(features),
-			Class:    m.classIndex(m.Examples[i].Class),
-			Group:    m.group(i),
-		}
+		examples[i] = taught.SortExample{Features: slices.Clone(features), Class: m.classIndex(m.Examples[i].Class)}
+		embeddings[i] = e.SortEmbedding(features)
 		step()
 	})
 	if err != nil {
 		return err
+	}
+	if m.groups, err = m.groupParts(ctx, cache, embeddings); err != nil {
+		return err
+	}
+	for i, group := range m.groups {
+		examples[i].Group = group
 	}
 	m.PartTime = slices.Min(times) * time.Duration(max(req.RunsPerPart, 1))
 	m.Budget = max(defaultBudget, (2*m.PartTime + time.Second).Truncate(time.Second))
@@ -195,15 +225,6 @@ func (m *SortModel) fit(
 
 func (m *SortModel) classIndex(name string) int {
 	return slices.IndexFunc(m.Classes, func(c inspection.SortClass) bool { return c.Name == name })
-}
-
-// group returns the index of the first example that shows the same part as example i.
-func (m *SortModel) group(i int) int {
-	part := m.Examples[i].source.Part
-	if part == "" {
-		return i
-	}
-	return slices.IndexFunc(m.Examples, func(x SortedExample) bool { return x.source.Part == part })
 }
 
 // summarize copies the results of the cross-validation into m's exported fields.

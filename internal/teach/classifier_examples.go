@@ -99,19 +99,14 @@ func (m *SortModel) skipBlanks() {
 }
 
 func (m *SortModel) checkCounts() error {
-	for _, class := range m.Classes {
+	parts, byClass := m.knownParts(), m.examplesByClass()
+	for c, class := range m.Classes {
 		if n := m.Count(class.Name); n < MinExamples {
 			return fmt.Errorf("%w: class %s needs %d usable examples, and has %d: add more, and aim for %d%s",
 				inspection.ErrInvalid, class.Name, MinExamples, n, AdvisedExamples,
 				(&Model{Skipped: m.Skipped}).skipReasons())
 		}
-		groups := map[int]bool{}
-		for i, x := range m.Examples {
-			if x.Class == class.Name {
-				groups[m.group(i)] = true
-			}
-		}
-		if len(groups) < 2 {
+		if len(parts.split(byClass[c])) < 2 {
 			return fmt.Errorf("%w: all examples of class %s come from one image or part, so the class cannot be "+
 				"tested: add examples from another part", inspection.ErrInvalid, class.Name)
 		}

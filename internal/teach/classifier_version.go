@@ -79,16 +79,17 @@ func (m *SortModel) goldenSet(ctx context.Context, cfg Config, files map[string]
 	if err != nil {
 		return set, err
 	}
+	labels := append(slices.Clone(m.Classes), inspection.SortClass{Name: inspection.ClassUnsure})
 	spread := 0.0
-	for i, row := range scores {
-		for k, score := range row {
+	for i := range scores {
+		scores[i] = scores[i][:len(labels)] // The reasons for "unsure" give no candidates.
+		for k, score := range scores[i] {
 			spread = max(spread, math.Abs(float64(score-scores[i-i%copies][k])))
 		}
 	}
 	set.Tolerance = defaultTolerance()
 	set.Tolerance.Score = min(math.Round(100*(leastTolerance+2*spread))/100, 0.45)
 	set.ReportAt = math.Round(100*(set.Tolerance.Score+0.02)) / 100
-	labels := append(slices.Clone(m.Classes), inspection.SortClass{Name: inspection.ClassUnsure})
 	for c, class := range classes {
 		data, err := quickPNG(images[c*copies])
 		if err != nil {

@@ -4599,6 +4599,11 @@ export interface components {
             first: string;
             second: string;
         };
+        /** @description The name of a class, and the names of some regions. */
+        ClassRegions: {
+            class: string;
+            regions: string[];
+        };
         /** @description The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix. */
         ClassReport: {
             /** @description The names of the classes. */
@@ -4610,10 +4615,8 @@ export interface components {
             backgroundDiffers: components["schemas"]["ClassPair"][];
             /** @description How many different parts each class was taught from, in the order of `classes`. Images that have the same serial, or that are near duplicates, count as one part. */
             parts: number[];
-            /** @description The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings. */
-            unseen: components["schemas"]["RegionClasses"][];
-            /** @description True if no class fails everywhere, so that none can stand for an image without a part. */
-            allClassesPass: boolean;
+            /** @description The classes that must fail in regions that have no example of them. The model may have learned to recognise such a region by its surroundings. */
+            unseen: components["schemas"]["ClassRegions"][];
         };
         /** @description Thresholds and severity for one class of a model. */
         ClassRule: {
@@ -7793,11 +7796,6 @@ export interface components {
             /** @description Present if the region stands for each object that another region finds. `polygon` is then that of the other region. */
             each?: components["schemas"]["ObjectRule"];
         };
-        /** @description A region, and the names of some classes. */
-        RegionClasses: {
-            region: string;
-            classes: string[];
-        };
         /** @description What a tool found in one of its regions. */
         RegionResult: {
             name: string;
@@ -9293,7 +9291,7 @@ export interface components {
             images: components["schemas"]["ScreenedImage"][];
             /** @description Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
-            /** @description What a person should know, such as the images that were left out. */
+            /** @description What a person should know, such as the images that were left out. The notes that begin with "Warning:" come first. They put `classes.background_differs` and `classes.unseen` into English. */
             notes: string[];
             /** @description The changes of thresholds in `yaml`, which are needed because each version scores on its own scale. */
             changes: components["schemas"]["RuleChange"][];
@@ -10230,6 +10228,7 @@ export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassExample = components['schemas']['ClassExample'];
 export type ClassLabel = components['schemas']['ClassLabel'];
 export type ClassPair = components['schemas']['ClassPair'];
+export type ClassRegions = components['schemas']['ClassRegions'];
 export type ClassReport = components['schemas']['ClassReport'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
@@ -10476,7 +10475,6 @@ export type RedeliverRequest = components['schemas']['RedeliverRequest'];
 export type RedeliverResponse = components['schemas']['RedeliverResponse'];
 export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
-export type RegionClasses = components['schemas']['RegionClasses'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type RegionSketch = components['schemas']['RegionSketch'];
 export type Release = components['schemas']['Release'];

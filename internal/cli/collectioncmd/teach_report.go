@@ -22,6 +22,9 @@ const minDefectPixels = 3
 // advisedGoodParts is the number of good parts below which a model's threshold is unreliable.
 const advisedGoodParts = 20
 
+// advisedClassParts is the number of parts that each class of a classifier should have.
+const advisedClassParts = 10
+
 func nameOf(m *assayv1.ModelRef) string { return m.GetName() + "@" + m.GetVersion() }
 
 // printTaught prints the report on one taught model. It follows the page's report in web/src/console/teach/Outcome.tsx.
@@ -30,6 +33,10 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 		return a.PrintProto(resp)
 	}
 	r := resp.GetReport()
+	notes := resp.GetNotes()
+	for ; len(notes) > 0 && strings.HasPrefix(notes[0], "Warning:"); notes = notes[1:] {
+		fmt.Fprintf(a.Out, "\n%s\n", cli.OneLine(notes[0]))
+	}
 	printChoice(a.Out, resp.GetModel(), r)
 	if resp.GetClasses() != nil {
 		err = printClasses(a, resp.GetClasses())
@@ -38,7 +45,7 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 		printFindings(a.Out, resp.GetImages())
 		printCounts(a.Out, r)
 	}
-	for _, note := range resp.GetNotes() {
+	for _, note := range notes {
 		fmt.Fprintln(a.Out, "Note:", cli.OneLine(note))
 	}
 	for _, note := range resp.GetRejectNotes() {
@@ -245,9 +252,24 @@ func printClasses(a *cli.App, report *assayv1.ClassReport) error {
 		fmt.Fprintf(a.Out, "Warning: %s and %s cannot be told apart. Check their labels, draw a region around the "+
 			"difference, or join the two classes.\n", pair.GetFirst(), pair.GetSecond())
 	}
+	printParts(a.Out, report)
+	fmt.Fprintln(a.Out, "If the part can be missing, add images without it, as a class that fails.")
 	fmt.Fprintln(a.Out, "A classifier can take a kind that it was never shown for a taught one. "+
 		"To catch unknown faults, add a surface check.")
 	return err
+}
+
+// printParts says how many different parts each class was taught from.
+func printParts(out io.Writer, report *assayv1.ClassReport) {
+	var counts []string
+	for i, n := range report.GetParts() {
+		counts = append(counts, fmt.Sprintf("%d of %s", n, report.GetClasses()[i]))
+	}
+	fmt.Fprintf(out, "Teaching saw this many different parts: %s.\n", strings.Join(counts, ", "))
+	if slices.ContainsFunc(report.GetParts(), func(n int32) bool { return n < advisedClassParts }) {
+		fmt.Fprintf(out, "Images that look the same count as one part. With %d parts of each class, fewer new parts "+
+			"are unsure.\n", advisedClassParts)
+	}
 }
 
 // compare tests the version that was taught again, and the new draft, on the whole collection. The argument `base` is

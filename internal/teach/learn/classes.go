@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -167,7 +168,7 @@ func (s *Service) trainClassifier(
 	}
 	out.Classes = classReport(task, trained.Sorted, req.items)
 	out.Limits = trained.Limits
-	out.Notes = leftOut.notes()
+	out.Notes = append(classWarnings(out.Classes), leftOut.notes()...)
 	return out, trained, nil
 }
 
@@ -176,9 +177,11 @@ func classReport(t worker.TrainTask, sorted worker.Sorted, items []inspection.Te
 	for _, class := range t.Classes {
 		report.Classes = append(report.Classes, class.Name)
 	}
-	for _, pair := range sorted.Confused {
-		report.Confused = append(report.Confused, &assayv1.ClassPair{First: pair[0], Second: pair[1]})
-	}
+	toPair := func(pair [2]string) *assayv1.ClassPair { return &assayv1.ClassPair{First: pair[0], Second: pair[1]} }
+	report.Confused = proto.MapSlice(sorted.Confused, toPair)
+	report.BackgroundDiffers = proto.MapSlice(sorted.BackgroundDiffers, toPair)
+	report.Parts = proto.MapSlice(sorted.Parts, func(n int) int32 { return int32(n) })
+	report.Unseen = unseenClasses(t, sorted)
 	for _, e := range t.New {
 		answer, isTaught := sorted.Answers[e.Key()]
 		if !isTaught {

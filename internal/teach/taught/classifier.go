@@ -11,6 +11,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/models"
 )
 
 // Pooling is the way in which a Classifier combines the features of an image's patches.
@@ -26,8 +27,6 @@ const (
 const (
 	// ridge is the regularisation of the regression, for a kernel whose blocks have a variance of 1.
 	ridge = 0.05
-	// minLead is how far the best class's score must be ahead of the second best for a clear answer.
-	minLead = 0.25
 	// A block is scaled as if it had at least this variance. Otherwise rounding errors, or a slight tint on
 	// grey parts, would be enlarged until they counted as much as a real difference.
 	minVariance       = 1e-3
@@ -53,7 +52,7 @@ type HeldOutAnswer struct {
 }
 
 // IsClose reports whether the two best classes are too close for a clear answer.
-func (a HeldOutAnswer) IsClose() bool { return a.Lead <= minLead }
+func (a HeldOutAnswer) IsClose() bool { return a.Lead <= models.MinLead }
 
 // Classifier is a taught classifier: a ridge regression on the backbone's features, with tests for "unsure" (ADR 0153).
 type Classifier struct {
@@ -164,18 +163,28 @@ func (s *Classifier) blockWeights(pooling Pooling, colourShare float64) []float6
 	return weights
 }
 
-// regress fits one regression, and cross-validates it without fitting again. If A is the inverse of the regularised
-// kernel, the held-out residuals of a group G are inverse(A[G,G]) times the coefficients of G (An et al. 2007).
+// regress fits one regression to the backbone's features.
 func (s *Classifier) regress(grams []*mat.SymDense, pooling Pooling, colourShare float64) (regression, error) {
-	n := len(s.examples)
-	r := regression{Pooling: pooling, HeldOut: make([]HeldOutAnswer, n), colourShare: colourShare}
-	kernel := mat.NewSymDense(n, slices.Repeat([]float64{1}, n*n)) // The constant 1 gives each class a bias.
+	kernel := mat.NewSymDense(len(s.examples), nil)
 	for i, weight := range s.blockWeights(pooling, colourShare) {
 		floats.AddScaled(kernel.RawSymmetric().Data, weight, grams[i].RawSymmetric().Data)
 	}
-	targets := mat.NewDense(n, s.classes, nil)
+	r, err := crossValidate(kernel, s.examples, s.classes)
+	r.Pooling = pooling
+	r.colourShare = colourShare
+	return r, err
+}
+
+// crossValidate fits a ridge regression, and cross-validates it without fitting again. If A is the inverse of the
+// regularised kernel, the held-out residuals of a group G are inverse(A[G,G]) times the coefficients of G (An et al.
+// 2007). It overwrites the kernel.
+func crossValidate(kernel *mat.SymDense, examples []SortExample, classes int) (regression, error) {
+	n := len(examples)
+	r := regression{HeldOut: make([]HeldOutAnswer, n)}
+	floats.AddConst(1, kernel.RawSymmetric().Data) // The constant gives each class a bias.
+	targets := mat.NewDense(n, classes, nil)
 	groups := map[int][]int{}
-	for i, x := range s.examples {
+	for i, x := range examples {
 		kernel.SetSym(i, i, kernel.At(i, i)+ridge)
 		targets.Set(i, x.Class, 1)
 		groups[x.Group] = append(groups[x.Group], i)
@@ -189,19 +198,19 @@ func (s *Classifier) regress(grams []*mat.SymDense, pooling Pooling, colourShare
 	squares := make([]float64, n)
 	for _, group := range groups {
 		var residuals mat.Dense
-		err := residuals.Solve(submatrix(&inverse, group, group), submatrix(r.coefficients, group, Indices(s.classes)))
+		err := residuals.Solve(submatrix(&inverse, group, group), submatrix(r.coefficients, group, Indices(classes)))
 		if err != nil {
 			return r, err
 		}
 		for k, i := range group {
-			scores := make([]float64, s.classes)
+			scores := make([]float64, classes)
 			for c, target := range targets.RawRowView(i) {
 				scores[c] = min(max(target-residuals.At(k, c), 0), 1)
 				squares[i] += (scores[c] - target) * (scores[c] - target)
 			}
-			order := make([]int, s.classes)
+			order := make([]int, classes)
 			floats.ArgsortStable(scores, order)
-			last := s.classes - 1
+			last := classes - 1
 			r.HeldOut[i] = HeldOutAnswer{Best: order[last], Second: order[last-1], Lead: scores[last] - scores[last-1]}
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// SortOutput names the output of a Classifier's graph. Its shape is [n, classes+1], and the last score is for "unsure".
+// SortOutput names the output of a Classifier's graph. It has a score for each class, and then one for each of
+// models.UnsureLabels.
 const SortOutput = "scores"
 
 // A patch's colour is spread over a square grid of Gaussian bins. The two colour values themselves would not do,
@@ -139,8 +140,19 @@ func (e Extractor) SortFeatures() ([]byte, error) {
 	return e.finish(b, e.DINO == nil)
 }
 
+// SortEmbedding summarises the output of SortFeatures, for PartImages.Embedding.
+func (e Extractor) SortEmbedding(features []float32) (embedding Embedding) {
+	l := e.sortLayout()
+	for patch := range slices.Chunk(features[l.patches.from:l.patches.to], l.width) {
+		for i, v := range patch {
+			embedding[i%len(embedding)] += float64(v)
+		}
+	}
+	return embedding
+}
+
 // Graph builds the complete model. Each test for "unsure" gives a ratio r that reaches 1 at the test's limit, and the
-// score for "unsure" is r / (1 + r) of the largest ratio.
+// score of the test's reason is r / (1 + r). The score for "unsure" is the highest of these scores.
 func (s *Classifier) Graph() ([]byte, error) {
 	e := s.Extractor
 	l := e.sortLayout()
@@ -162,12 +174,19 @@ func (s *Classifier) Graph() ([]byte, error) {
 	top := b.largest(scores, 2)
 	lead := b.op("Max", b.op("Sub", b.slice(top, 1, 0, 1), b.slice(top, 1, 1, 2)), b.scalar(1e-4))
 	best := b.opWith("ArgMax", attrs{"axis": 1, "keepdims": 0}, scores)
-	ratio := b.op("Div", b.scalar(minLead), lead)
+	byReason := map[string][]string{"close": {b.op("Div", b.scalar(models.MinLead), lead)}}
 	for _, t := range s.tests {
-		ratio = b.op("Max", ratio, t.ratio(b, x, best))
+		byReason[t.reason] = append(byReason[t.reason], t.ratio(b, x, best))
 	}
+	var ratios []string
+	for _, reason := range models.UnsureReasons {
+		ratios = append(ratios, b.fold("Max", byReason[reason]))
+	}
+	ratios = slices.Insert(ratios, 0, b.fold("Max", ratios))
+	// Rounding errors can make the distance of an image from its own copy negative.
+	ratio := b.op("Max", b.opWith("Concat", attrs{"axis": 1}, ratios...), b.scalar(0))
 	unsure := b.op("Div", ratio, b.op("Add", ratio, b.scalar(1)))
-	b.output(SortOutput, b.opWith("Concat", attrs{"axis": 1}, scores, unsure), -1, s.classes+1)
+	b.output(SortOutput, b.opWith("Concat", attrs{"axis": 1}, scores, unsure), -1, s.classes+len(ratios))
 
 	b.Metadata = map[string]string{onnx.BackboneKey: b.backbone.String()}
 	if e.DINO != nil {
@@ -189,12 +208,10 @@ func (t noveltyTest) ratio(b *builder, x, class string) string {
 		x = b.op("Mul", x, b.floats(t.gains, len(t.gains)))
 	}
 	x = b.reshape(x, -1, (t.to-t.from)/t.width, t.width)
-	longest := len(slices.MaxFunc(t.members, func(a, b []int) int { return len(a) - len(b) }))
 	var banks, squares, limits []float32
-	for c, members := range t.members {
-		// All banks must have one size. Repeating an example changes no distance.
-		for k := range longest {
-			banks = append(banks, t.vectors[members[k%len(members)]]...)
+	for c := range t.members {
+		for _, member := range t.bankMembers(c) {
+			banks = append(banks, t.vectors[member]...)
 		}
 		limits = append(limits, float32(t.limit(c, noGroup)))
 	}
@@ -205,10 +222,24 @@ func (t noveltyTest) ratio(b *builder, x, class string) string {
 	count := len(squares) / classes
 	bank := b.op("Gather", b.floats(banks, classes, count, t.width), class)
 	products := b.op("MatMul", b.op("Mul", x, b.scalar(-2)), b.transpose(bank, 0, 2, 1))
-	nearest := b.reduce("ReduceMin", b.op("Add", products, b.op("Gather", b.floats(squares, classes, 1, count), class)))
-	worst := b.largest(b.op("Add", nearest, b.reduce("ReduceSumSquare", x)), t.worst)
-	distance := b.opWith("ReduceMean", attrs{"axes": []int{-1}}, worst)
+	// These are the squared distances, except for the term |x|².
+	partial := b.op("Add", products, b.op("Gather", b.floats(squares, classes, 1, count), class))
+	last := attrs{"axes": []int{-1}}
+	var distance string
+	if t.isReverse() {
+		distance = t.shortfallNodes(b, b.op("Add", partial, b.opWith("ReduceSumSquare", last, x)), class)
+	} else {
+		nearest := b.op("Add", b.reduce("ReduceMin", partial), b.reduce("ReduceSumSquare", x))
+		distance = b.opWith("ReduceMean", last, b.largest(nearest, t.worst))
+	}
 	return b.op("Div", distance, b.op("Gather", b.floats(limits, classes, 1), class))
+}
+
+// bankMembers returns the examples in a class's bank. All banks must have one size, so a class with fewer members
+// repeats some of them, which changes no distance.
+func (t noveltyTest) bankMembers(class int) []int {
+	longest := len(slices.MaxFunc(t.members, func(a, b []int) int { return len(a) - len(b) }))
+	return slices.Repeat(t.members[class], longest)[:longest]
 }
 
 const classifierManifestText = `# A taught classifier. The class with the highest score counts if "unsure" scores below 0.5.
@@ -224,7 +255,7 @@ output:
   tensors: {scores: ` + SortOutput + `}
   activation: none
 
-labels: [%s, ` + inspection.ClassUnsure + `]
+labels: [%s]
 class_numbers: [%s]
 `
 
@@ -238,6 +269,9 @@ func (s *Classifier) Manifest(classes []inspection.SortClass) []byte {
 	for _, class := range classes {
 		labels = append(labels, strconv.Quote(class.Name))
 		numbers = append(numbers, strconv.Itoa(class.Number))
+	}
+	for _, label := range models.UnsureLabels() {
+		labels = append(labels, strconv.Quote(label))
 	}
 	in := InputOf(s.Extractor.Size, models.DecodeFull)
 	return fmt.Appendf(nil, classifierManifestText, len(s.examples), grade, s.Pooling, network,

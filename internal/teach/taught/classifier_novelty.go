@@ -4,8 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
-
-	"gonum.org/v1/gonum/floats"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/vision"
@@ -25,12 +24,17 @@ const (
 // noveltyTest finds images that are unlike the examples of their class. An image consists of one or more vectors. Its
 // distance from a class is the mean, over its worst vectors, of the squared distance to the class's nearest vector.
 type noveltyTest struct {
+	reason       string    // one of models.UnsureReasons
 	from, to     int       // the stretch of the feature vector that the test reads
 	width, worst int       // the length of one vector, and the number of vectors that count
 	gains        []float32 // gains has a factor for each feature of the stretch, or is nil.
 	// Ten examples rarely include a class's extremes. So the limit is at least the median held-out distance times
 	// factor, clamped to the range from least to most. For example, a median of 0.8 and a factor of 2.5 give 2.
 	factor, least, most float64
+	// An example is a stray from strayAt times that limit on, unless most examples are nearly as far away.
+	strayAt float64
+	// gaps caches the results of gapsTo. Only missingTest has it.
+	gaps *sync.Map
 
 	examples  []SortExample
 	vectors   [][]float32 // vectors has all vectors of each example, one after another.
@@ -45,22 +49,32 @@ func (s *Classifier) noveltyTests() []noveltyTest {
 	for i, weight := range gains {
 		gains[i] = float32(math.Sqrt(float64(weight)))
 	}
-	whole := func(from, to int, factor, least, most float64) noveltyTest {
-		return noveltyTest{from: from, to: to, width: to - from, worst: 1, factor: factor, least: least, most: most}
+	whole := func(reason string, from, to int, factor, least, most float64) noveltyTest {
+		return noveltyTest{
+			reason:  reason,
+			from:    from,
+			to:      to,
+			width:   to - from,
+			worst:   1,
+			factor:  factor,
+			least:   least,
+			most:    most,
+			strayAt: 2,
+		}
 	}
 	// The pooled features find a foreign image whose single patches look familiar. With the gains, two examples are
 	// at a distance of 2 on average.
-	pooled := whole(2*colourBins, l.pooled, 2.5, 0.5, 2.5)
+	pooled := whole("unfamiliar", 2*colourBins, l.pooled, 2.5, 0.5, 2.5)
 	pooled.gains = gains
 	// The patches find a local difference.
-	patches := whole(l.patches.from, l.patches.to, 2.25, 0.2, 1)
+	patches := whole("unfamiliar", l.patches.from, l.patches.to, 2.25, 0.2, 1)
 	patches.width = l.width
 	patches.worst = worstPatches
 	// The maxima of the colour bins find an untaught colour. A white balance that is off by 4 % adds about 0.01.
-	colour := whole(colourBins, 2*colourBins, 50, 0.15, 0.6)
+	colour := whole("colour", colourBins, 2*colourBins, 50, 0.15, 0.6)
 	// The exposure finds a black or white image, which the backbone may take for a plain surface.
-	exposure := whole(l.patches.to, l.length(), 0, 1, 1)
-	return []noveltyTest{pooled, patches, colour, exposure}
+	exposure := whole("exposure", l.patches.to, l.length(), 0, 1, 1)
+	return []noveltyTest{pooled, patches, colour, exposure, missingTest(l)}
 }
 
 // Calibrate fits the tests for images that are unlike their class's examples.
@@ -77,6 +91,9 @@ func (s *Classifier) Calibrate(ctx context.Context) error {
 			t.vectors = append(t.vectors, vectors)
 		}
 		kept := min(max(maxClassPatches*t.width/(t.to-t.from), 2), maxClassVectors)
+		if t.isReverse() {
+			kept = min(kept, maxExpectedExamples)
+		}
 		strays := make([]bool, len(s.examples))
 		t.members = make([][]int, s.classes)
 		chooseMembers := func() {
@@ -139,11 +156,20 @@ func (t noveltyTest) mostVaried(class, count int, strays []bool) (chosen []int) 
 // heldOut returns an example's distance from a class, without the members of the example's own group.
 func (t noveltyTest) heldOut(example, class int) float64 {
 	inGroup := func(i int) bool { return t.examples[i].Group == t.examples[example].Group }
-	return t.distance(t.vectors[example], slices.DeleteFunc(slices.Clone(t.members[class]), inGroup))
+	members := slices.DeleteFunc(slices.Clone(t.members[class]), inGroup)
+	if t.isReverse() {
+		return t.shortfall(example, members)
+	}
+	return t.distance(t.vectors[example], members)
 }
 
 // distance returns the distance of an image's vectors from the vectors of the given examples.
 func (t noveltyTest) distance(image []float32, members []int) float64 {
+	return meanOfLargest(t.nearest(image, members), t.worst)
+}
+
+// nearest returns the squared distance from each of an image's vectors to the nearest vector of the given examples.
+func (t noveltyTest) nearest(image []float32, members []int) []float64 {
 	own := slices.Collect(slices.Chunk(image, t.width))
 	nearest := slices.Repeat([]float64{math.Inf(1)}, len(own))
 	for _, member := range members {
@@ -157,8 +183,7 @@ func (t noveltyTest) distance(image []float32, members []int) float64 {
 	for k, v := range own {
 		nearest[k] += float64(dot(v, v))
 	}
-	slices.Sort(nearest)
-	return floats.Sum(nearest[len(nearest)-t.worst:]) / float64(t.worst)
+	return nearest
 }
 
 // limit returns the distance from which an image is unlike a class. It ignores the examples of the group `without`.
@@ -172,7 +197,7 @@ func (t noveltyTest) limit(class, without int) float64 {
 	typical := max(vision.Median(own), vision.Median(t.distances))
 	limit := min(max(t.factor*typical, t.least), t.most)
 	// A stray image among the examples must not open the class to every other foreign image.
-	stray := max(2*limit, 3*typical)
+	stray := t.strayAt * max(limit, 1.5*typical)
 	for _, distance := range own {
 		if distance < stray {
 			limit = max(limit, noveltyMargin*distance)

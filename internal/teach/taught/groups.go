@@ -48,15 +48,7 @@ func GroupDuplicates(ctx context.Context, parts []PartImages, cache *diskcache.C
 	if len(parts) < minGroups {
 		return nil
 	}
-	s := copySearch{parts: parts, cache: cache}
-	for _, p := range parts {
-		inputs := []any{"residuals"}
-		for _, im := range p.Images {
-			inputs = append(inputs, im.Rect, im.Pix)
-		}
-		s.keys = append(s.keys, diskcache.KeyOf(inputs...))
-		s.pyramids = append(s.pyramids, sync.OnceValue(p.pyramids))
-	}
+	s := newCopySearch(parts, max(len(parts)/3, 2), cache)
 	groups := Indices(len(parts))
 	alike := 0
 	i := 0
@@ -79,6 +71,25 @@ func GroupDuplicates(ctx context.Context, parts []PartImages, cache *diskcache.C
 	return groups
 }
 
+// FindCopies returns the near duplicates of each part. Unlike GroupDuplicates, it suits the few parts of one class of a
+// classifier, and it also takes parts for copies if they are merely too much alike to be told apart.
+func FindCopies(ctx context.Context, parts []PartImages, cache *diskcache.Cache) (copies [][]int, _ error) {
+	s := newCopySearch(parts, len(parts)-1, cache)
+	var alike []int
+	search := func(i int, _ PartImages) ([]int, bool) { return s.copiesOf(i) }
+	for own, isDistinct := range parallel.MapSeq(slices.All(parts), search) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if !isDistinct {
+			alike = append(alike, len(copies))
+			own = []int{alike[0]}
+		}
+		copies = append(copies, own)
+	}
+	return copies, nil
+}
+
 // joinGroups merges the groups a and b, unless they would have more than a third of the parts.
 func joinGroups(groups []int, a, b int) {
 	members := slices.DeleteFunc(Indices(len(groups)), func(i int) bool { return groups[i] != a && groups[i] != b })
@@ -95,6 +106,20 @@ type copySearch struct {
 	pyramids []func() [][]thumbnail // pyramids computes each part's PartImages.pyramids on first use.
 	cache    *diskcache.Cache
 	keys     []diskcache.Key // keys identifies each part's pixels.
+	tooMany  int             // A part that matches this many others is merely like them. It is less than len(parts).
+}
+
+func newCopySearch(parts []PartImages, tooMany int, cache *diskcache.Cache) copySearch {
+	s := copySearch{parts: parts, cache: cache, tooMany: min(tooMany, maxCopies+1)}
+	for _, p := range parts {
+		inputs := []any{"residuals"}
+		for _, im := range p.Images {
+			inputs = append(inputs, im.Rect, im.Pix)
+		}
+		s.keys = append(s.keys, diskcache.KeyOf(inputs...))
+		s.pyramids = append(s.pyramids, sync.OnceValue(p.pyramids))
+	}
+	return s
 }
 
 // pyramids returns the part's thumbnails, indexed by [image][level].
@@ -120,7 +145,6 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 	others := slices.Delete(Indices(len(s.parts)), i, i+1)
 	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(distances[a], distances[b]) })
 	residuals := map[int]float64{}
-	tooMany := min(max(len(s.parts)/3, 2), maxCopies+1)
 	var matches, misses int
 	known := map[comparison]float64{}
 	s.cache.Load(s.keys[i], &known)
@@ -135,7 +159,7 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 		} else {
 			misses++
 		}
-		if misses == maxMisses || matches == tooMany {
+		if misses == maxMisses || matches == s.tooMany {
 			break
 		}
 	}
@@ -144,12 +168,12 @@ func (s copySearch) copiesOf(i int) (copies []int, isDistinct bool) {
 	}
 	others = others[:len(residuals)]
 	slices.SortStableFunc(others, func(a, b int) int { return cmp.Compare(residuals[a], residuals[b]) })
-	for n := min(matches, tooMany-1); n > 0; n-- {
+	for n := min(matches, s.tooMany-1); n > 0; n-- {
 		if residuals[others[n]] > copyGap*residuals[others[n-1]] {
 			return others[:n], true
 		}
 	}
-	return nil, matches < tooMany
+	return nil, matches < s.tooMany
 }
 
 // residual returns the largest difference between corresponding images of two parts. All images must match, because a

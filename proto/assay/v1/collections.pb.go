@@ -1377,7 +1377,8 @@ type TeachCollectionResponse struct {
 	Images []*ScreenedImage `protobuf:"bytes,13,rep,name=images,proto3" json:"images,omitempty"`
 	// Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
 	Report *TeachingReport `protobuf:"bytes,14,opt,name=report,proto3" json:"report,omitempty"`
-	// What a person should know, such as the images that were left out.
+	// What a person should know, such as the images that were left out. The notes that begin with "Warning:" come first.
+	// They put `classes.background_differs` and `classes.unseen` into English.
 	Notes []string `protobuf:"bytes,15,rep,name=notes,proto3" json:"notes,omitempty"`
 	// The changes of thresholds in `yaml`, which are needed because each version scores on its own scale.
 	Changes []*RuleChange `protobuf:"bytes,16,rep,name=changes,proto3" json:"changes,omitempty"`
@@ -1734,13 +1735,11 @@ type ClassReport struct {
 	// How many different parts each class was taught from, in the order of `classes`. Images that have the same serial,
 	// or that are near duplicates, count as one part.
 	Parts []int32 `protobuf:"varint,5,rep,packed,name=parts,proto3" json:"parts,omitempty"`
-	// The regions that have no example of a class that must fail there. The model may have learned to recognise such a
+	// The classes that must fail in regions that have no example of them. The model may have learned to recognise such a
 	// region by its surroundings.
-	Unseen []*RegionClasses `protobuf:"bytes,6,rep,name=unseen,proto3" json:"unseen,omitempty"`
-	// True if no class fails everywhere, so that none can stand for an image without a part.
-	AllClassesPass bool `protobuf:"varint,7,opt,name=all_classes_pass,json=allClassesPass,proto3" json:"all_classes_pass,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	Unseen        []*ClassRegions `protobuf:"bytes,6,rep,name=unseen,proto3" json:"unseen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClassReport) Reset() {
@@ -1808,43 +1807,36 @@ func (x *ClassReport) GetParts() []int32 {
 	return nil
 }
 
-func (x *ClassReport) GetUnseen() []*RegionClasses {
+func (x *ClassReport) GetUnseen() []*ClassRegions {
 	if x != nil {
 		return x.Unseen
 	}
 	return nil
 }
 
-func (x *ClassReport) GetAllClassesPass() bool {
-	if x != nil {
-		return x.AllClassesPass
-	}
-	return false
-}
-
-// A region, and the names of some classes.
-type RegionClasses struct {
+// The name of a class, and the names of some regions.
+type ClassRegions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
-	Classes       []string               `protobuf:"bytes,2,rep,name=classes,proto3" json:"classes,omitempty"`
+	Class         string                 `protobuf:"bytes,1,opt,name=class,proto3" json:"class,omitempty"`
+	Regions       []string               `protobuf:"bytes,2,rep,name=regions,proto3" json:"regions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *RegionClasses) Reset() {
-	*x = RegionClasses{}
+func (x *ClassRegions) Reset() {
+	*x = ClassRegions{}
 	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *RegionClasses) String() string {
+func (x *ClassRegions) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*RegionClasses) ProtoMessage() {}
+func (*ClassRegions) ProtoMessage() {}
 
-func (x *RegionClasses) ProtoReflect() protoreflect.Message {
+func (x *ClassRegions) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1856,21 +1848,21 @@ func (x *RegionClasses) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use RegionClasses.ProtoReflect.Descriptor instead.
-func (*RegionClasses) Descriptor() ([]byte, []int) {
+// Deprecated: Use ClassRegions.ProtoReflect.Descriptor instead.
+func (*ClassRegions) Descriptor() ([]byte, []int) {
 	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
-func (x *RegionClasses) GetRegion() string {
+func (x *ClassRegions) GetClass() string {
 	if x != nil {
-		return x.Region
+		return x.Class
 	}
 	return ""
 }
 
-func (x *RegionClasses) GetClasses() []string {
+func (x *ClassRegions) GetRegions() []string {
 	if x != nil {
-		return x.Classes
+		return x.Regions
 	}
 	return nil
 }
@@ -2530,18 +2522,17 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"falseCalls\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x1b\n" +
 	"\tcall_rate\x18\x03 \x01(\x01R\bcallRate\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\xc1\x02\n" +
+	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\x96\x02\n" +
 	"\vClassReport\x12\x18\n" +
 	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
 	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
 	"\bconfused\x18\x03 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\x12B\n" +
 	"\x12background_differs\x18\x04 \x03(\v2\x13.assay.v1.ClassPairR\x11backgroundDiffers\x12\x14\n" +
-	"\x05parts\x18\x05 \x03(\x05R\x05parts\x12/\n" +
-	"\x06unseen\x18\x06 \x03(\v2\x17.assay.v1.RegionClassesR\x06unseen\x12(\n" +
-	"\x10all_classes_pass\x18\a \x01(\bR\x0eallClassesPass\"A\n" +
-	"\rRegionClasses\x12\x16\n" +
-	"\x06region\x18\x01 \x01(\tR\x06region\x12\x18\n" +
-	"\aclasses\x18\x02 \x03(\tR\aclasses\"\x9f\x01\n" +
+	"\x05parts\x18\x05 \x03(\x05R\x05parts\x12.\n" +
+	"\x06unseen\x18\x06 \x03(\v2\x16.assay.v1.ClassRegionsR\x06unseen\">\n" +
+	"\fClassRegions\x12\x14\n" +
+	"\x05class\x18\x01 \x01(\tR\x05class\x12\x18\n" +
+	"\aregions\x18\x02 \x03(\tR\aregions\"\x9f\x01\n" +
 	"\fClassExample\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
 	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
@@ -2634,7 +2625,7 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TeachingComparison)(nil),         // 15: assay.v1.TeachingComparison
 	(*VersionScore)(nil),               // 16: assay.v1.VersionScore
 	(*ClassReport)(nil),                // 17: assay.v1.ClassReport
-	(*RegionClasses)(nil),              // 18: assay.v1.RegionClasses
+	(*ClassRegions)(nil),               // 18: assay.v1.ClassRegions
 	(*ClassExample)(nil),               // 19: assay.v1.ClassExample
 	(*ClassPair)(nil),                  // 20: assay.v1.ClassPair
 	(*WidenLimitsRequest)(nil),         // 21: assay.v1.WidenLimitsRequest
@@ -2695,7 +2686,7 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	19, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
 	20, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
 	20, // 34: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
-	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.RegionClasses
+	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
 	33, // 36: assay.v1.ClassExample.object:type_name -> assay.v1.Box
 	23, // 37: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
 	2,  // 38: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest

@@ -51,8 +51,16 @@ func TestClassifierIsTaughtFromFoldersAndItsClassIsRecorded(t *testing.T) {
 	if !strings.Contains(out, "--classes") || strings.Contains(out, "--recursive") {
 		t.Errorf("without the flag, teach says %q, want the advice --classes alone", out)
 	}
-	testutil.WantText(t, n.Teach("--name=caps", "--classes", "--pass=red", caps),
-		`"red", number: 2, pass: true`, "UNSURE", "assay models install backbone", "never shown", "caps@1 is active")
+	testutil.WantText(
+		t,
+		n.Teach("--name=caps", "--classes", "--pass=red", caps),
+		`"red", number: 2, pass: true`,
+		"UNSURE",
+		"assay models install backbone",
+		"never shown",
+		"different parts",
+		"caps@1 is active",
+	)
 	testutil.WantText(
 		t,
 		assay("teach", "--name=caps", filepath.Join(caps, "red/all")),

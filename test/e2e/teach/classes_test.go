@@ -127,6 +127,21 @@ func wantClass(t *testing.T, l line, recipe string, shown int32, want string) {
 	})
 }
 
+func TestTeachingNamesARegionWithoutAnExampleOfAClassThatMustFailThere(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	text := strings.Replace(capsRecipe, "box: [0, 0, 64, 64]", "box: [0, 0, 64, 64], demand: red", 1)
+	l.addCaps(text, 1, 2)
+	if got := l.teachCaps(text).GetUnseen(); len(got) != 1 || got[0].GetClass() != "blue" ||
+		fmt.Sprint(got[0].GetRegions()) != "[left]" {
+		t.Errorf("got %v, want the class blue in the region left", got)
+	}
+	l.addCaps(text, 2, 1)
+	if got := l.teachCaps(text).GetUnseen(); len(got) > 0 {
+		t.Errorf("got %v, although both regions have shown both classes", got)
+	}
+}
+
 func TestClassKeepsItsNumberAndItsImages(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)

@@ -18,6 +18,9 @@ type Sorted struct {
 	Answers  map[string]string // the held-out class of each example, or inspection.ClassUnsure
 	Skipped  map[string]string // why each of the other examples was left out
 	Confused [][2]string       // the pairs of classes that cannot be told apart
+	// BackgroundDiffers and Parts are as in teach.SortModel.
+	BackgroundDiffers [][2]string
+	Parts             []int
 }
 
 // trainClassifier teaches a classifier for t.Classes from t.New.
@@ -47,7 +50,13 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg teach.Config, image
 	if err != nil {
 		return out, err
 	}
-	out.Sorted = Sorted{Answers: map[string]string{}, Skipped: map[string]string{}, Confused: m.Confused}
+	out.Sorted = Sorted{
+		Answers:           map[string]string{},
+		Skipped:           map[string]string{},
+		Confused:          m.Confused,
+		BackgroundDiffers: m.BackgroundDiffers,
+		Parts:             m.Parts,
+	}
 	for _, e := range m.Examples {
 		out.Sorted.Answers[e.Name] = e.Answer
 	}

@@ -3,7 +3,7 @@ import { apiURL, call, longCall } from '../../api/routes.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
-import { ClassResult } from '../products/editor/tools/sort/ClassResult.tsx'
+import { ClassResult, otherNotes } from '../products/editor/tools/sort/ClassResult.tsx'
 import { Reason } from '../products/try/TryResult.tsx'
 import { texts as teachTexts } from '../teach/i18n/index.ts'
 import { IgnoreColour } from '../teach/IgnoreColour.tsx'
@@ -52,7 +52,8 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
   // The tab does not move on to the draft until a person has accepted every outlier that the model has learned.
   const outliers = taught?.outliers.filter((id) => !accepted.includes(id)) ?? []
   const shown = taught && (taught.draft === draft || outliers.length > 0) ? taught : undefined
-  const { notes = [], rejectNotes = [], report, comparison } = shown ?? {}
+  const { rejectNotes = [], report, comparison } = shown ?? {}
+  const notes = otherNotes(shown?.notes ?? [])
   // The summary compares the draft with the active version, so it does not know what an earlier draft had set.
   const problems = summary.notes.length > 0 ? summary.notes : rejectNotes
   const unmarked = entries.filter(

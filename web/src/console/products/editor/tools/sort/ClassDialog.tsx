@@ -16,7 +16,7 @@ import { Reason } from '../../../try/TryResult.tsx'
 import { useEditing } from '../../context.ts'
 import { advisedExamples, maxClasses, mayPass, minExamples } from './classes.ts'
 import { ClassList } from './ClassList.tsx'
-import { ClassResult } from './ClassResult.tsx'
+import { ClassResult, otherNotes } from './ClassResult.tsx'
 import { CropGrid, keyOf } from './CropGrid.tsx'
 import { texts } from './i18n/index.ts'
 import { useClassTeaching } from './useClassTeaching.ts'
@@ -137,7 +137,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
             }}
           />
         )}
-        {outcome?.taught.notes.map((note) => (
+        {otherNotes(outcome?.taught.notes ?? []).map((note) => (
           <Note key={note} tone="warning">
             <Reason>{note}</Reason>
           </Note>

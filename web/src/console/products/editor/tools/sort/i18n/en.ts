@@ -65,6 +65,15 @@ export const en = {
   unsure: 'Unsure',
   confused: (first: string, second: string) =>
     `“${first}” and “${second}” cannot be told apart. Check their labels, draw the box closer around what differs, or make them one class.`,
+  backgroundDiffers: (pairs: { first: string; second: string }[]) =>
+    `The background alone tells ${pairs.map((it) => `“${it.first}” from “${it.second}”`).join(', ')}, so the check may judge the background instead of the part. Photograph the classes in turn, in the same place and light, or draw the box closer around the part.`,
+  unseen: (name: string, regions: string[], more: number) =>
+    `“${name}” must fail in ${regions.join(', ')}${more > 0 ? ` and ${more} more` : ''}, but no example shows it there, so it may pass there. Add images that show it in that place.`,
+  parts: (counts: [string, number][]) =>
+    `Different parts seen: ${counts.map(([name, n]) => `${n} of “${name}”`).join(', ')}.`,
+  fewParts: (n: number) =>
+    `Images that look the same count as one part. With ${n} parts of each class, fewer new parts are unsure.`,
+  addEmpty: 'If the part can be missing, add images without it, as a class that fails.',
   lessAccurate:
     'This was taught without the larger model, so it may be less accurate. Install that model, and teach again.',
 }
