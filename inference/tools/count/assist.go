@@ -23,7 +23,12 @@ var faultCodes = map[string]string{
 	hollow:      "hollow",
 	otherShape:  "other_shape",
 	otherColour: "other_colour",
+	tooSmall:    "too_small",
+	foreign:     "other_grey",
 }
+
+// maxMarks limits the number of outlines, to keep the web page responsive.
+const maxMarks = 2000
 
 // Sketch outlines each blob that was found. A valid object is labelled with its number, and any other blob with what is
 // wrong with it.
@@ -36,7 +41,6 @@ func (c checker) Sketch(crop *inspection.SavedCrop, output any) []inspection.Mar
 }
 
 func (c checker) outlines(crop *picture) (marks []inspection.Mark) {
-	const maxMarks = 2000 // Limit the number of outlines, to keep the web page responsive.
 	number := 0
 	c.visitBlobs(crop, func(b blob, pixels vision.Region) {
 		fault, _, _ := strings.Cut(b.fault, ":")

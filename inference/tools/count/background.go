@@ -57,27 +57,31 @@ func isNearlyEven(b *vision.Background, centre int) bool {
 	})
 }
 
-// backgroundOf fits the background of a region. In a box the fit starts from the border, because the objects of a full
-// blister outweigh their background. In any other polygon, it leaves out the pixels around the polygon.
+// backgroundOf fits the background of a region.
 func backgroundOf(crop *inspection.SavedCrop) vision.Background {
+	origin := crop.Of.Rect().Min
+	polygon := inspection.Polygon(crop.Of.Polygon).Map(func(p inspection.Point) inspection.Point {
+		return inspection.Point{X: p.X - float64(origin.X), Y: p.Y - float64(origin.Y)}
+	})
+	return fitBackground(vision.FromGray(crop.Luma), polygon)
+}
+
+// fitBackground fits the background within a polygon. In a box the fit starts from the border, because the objects of a
+// full blister outweigh their background. In any other polygon, it leaves out the pixels around the polygon.
+func fitBackground(pixels *vision.Raster, polygon []inspection.Point) vision.Background {
 	// Shrinking to this many pixels across averages a belt's texture out, but keeps a narrow margin around the objects.
 	const across = 64
-	luma := vision.FromGray(crop.Luma)
-	level := vision.LevelFor(float64(min(luma.W, luma.H)), across)
-	origin := crop.Of.Rect().Min
-	box := inspection.Area{Polygon: crop.Of.Polygon}.Bounds()
+	level := vision.LevelFor(float64(min(pixels.W, pixels.H)), across)
+	box := inspection.Area{Polygon: polygon}.Bounds()
 	var outside []inspection.Area
-	if len(crop.Of.Polygon) < 4 || slices.ContainsFunc(crop.Of.Polygon, func(p inspection.Point) bool {
+	if len(polygon) < 4 || slices.ContainsFunc(polygon, func(p inspection.Point) bool {
 		return p.X != box.X1 && p.X != box.X2 || p.Y != box.Y1 && p.Y != box.Y2
 	}) {
-		inner := inspection.Polygon(crop.Of.Polygon).Map(func(p inspection.Point) inspection.Point {
-			return inspection.Point{X: p.X - float64(origin.X), Y: p.Y - float64(origin.Y)}
-		})
 		// By the even-odd rule, two closed outlines enclose the area between them.
-		outer := inspection.BoxOf(luma.Bounds().Inset(-1)).Polygon()
-		outside = []inspection.Area{{Polygon: slices.Concat(outer, outer[:1], inner, inner[:1])}}
+		outer := inspection.BoxOf(pixels.Bounds().Inset(-1)).Polygon()
+		outside = []inspection.Area{{Polygon: slices.Concat(outer, outer[:1], polygon, polygon[:1])}}
 	}
-	return vision.FitBackground(vision.Pyramid{}.Build(*luma, level), level, outside, outside == nil)
+	return vision.FitBackground(vision.Pyramid{}.Build(*pixels, level), level, outside, outside == nil)
 }
 
 // railsOn returns the rails that stand out from a background, including their blurred edges.

@@ -1,5 +1,5 @@
 // Package count implements the tool that counts dark or bright objects in a region and checks the area of each. It can
-// separate round objects that touch, and needs no model.
+// separate round objects that touch, and needs no model. It can also find loose objects for another check.
 package count
 
 import (
@@ -28,7 +28,27 @@ type toolKeys struct {
 }
 
 type countKeys struct {
-	// How the objects look against their background. Values: `dark`, `bright`. Required without `tones`.
+	// Only find the objects, for a region whose key `each` has them checked one by one. The objects may have any size
+	// and shape above `min_area_px`. Their holes count as a part of them, and objects that touch are one object.
+	// Whatever else stands out from the background, such as a fragment or a burnt part, is the defect `unknown_object`.
+	// Such a count reports `count`, `smallest_area` and `largest_area`. It takes only the keys `object`, `grey`,
+	// `min_area_px`, `background`, `min_contrast`, `foreign_contrast` and `max_dust_px`.
+	FindOnly bool `yaml:"find_only"`
+	// With `find_only`: the colour of the background. The contrasts refer to the light in which the background has this
+	// colour. An image without objects is UNDETERMINED if its background differs by more than 25 %. Values: `[red,
+	// green, blue]` from 0 to 255. Default: any background.
+	Background []float64 `yaml:"background"`
+	// With `find_only`: by how much an object differs from the background in at least one colour channel. Values: grey
+	// levels, 1 to 254. Default: 50.
+	MinContrast float64 `yaml:"min_contrast"`
+	// With `find_only`: the contrast from which any other blob with a sharp edge is a defect, whether it is brighter or
+	// darker than the background. Values: grey levels, 1 to 150. Default: 30.
+	ForeignContrast float64 `yaml:"foreign_contrast"`
+	// With `find_only`: the largest blob that is ignored as dust. More than 500 specks are a defect. Values: square px.
+	// Default: a fifth of `min_area_px`.
+	MaxDustPx float64 `yaml:"max_dust_px"`
+	// How the objects look against their background. Values: `dark`, `bright`; with `find_only` also `any`, which is
+	// then the default. Required without `tones` or `find_only`.
 	Object string `yaml:"object"`
 	// The range of grey levels of a good part's objects, with a margin for changes in the lighting. Anything darker or
 	// brighter, such as an empty pocket, is not counted. The console fills in this key from the template image. If
@@ -57,7 +77,7 @@ type countKeys struct {
 	// implies `shading_correction`. Values: square px. Default: a rail is a blob like any other.
 	MaxRailAreaPx float64 `yaml:"max_rail_area_px"`
 	// The smallest object area that passes. Blobs below a fifth of this area are ignored as dust. Values: square px.
-	// Default: 80 % of the circle of `diameter_px`, and required without it.
+	// Default: 80 % of the circle of `diameter_px`, and required without it. With `find_only`, the default is 100.
 	MinAreaPx float64 `yaml:"min_area_px"`
 	// The largest object area that passes. Without `diameter_px` or `enclosed` it must be less than twice
 	// `min_area_px`, because two touching objects could otherwise pass as one. Values: square px. Default: 1.6
@@ -120,6 +140,7 @@ type checker struct {
 	enclosed   bool
 	tones      palette // If tones is not nil, it replaces bright, threshold and grey.
 	correction correction
+	handsOn    bool // handsOn is true if another check looks at each object.
 	appearance
 }
 
@@ -140,8 +161,16 @@ func (l levels) contains(v uint8) bool { return l.low <= float64(v) && float64(v
 
 func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("count", countKeys{})
+	if s.Flag("find_only") {
+		return parseFinder(s)
+	}
+	for _, key := range findKeys {
+		if s.Has(key) {
+			s.Fail(key, "remove it, or set find_only: true", "an ordinary count does not subtract the background")
+		}
+	}
 	c := checker{
-		bright:    s.Choice("object", "dark", "bright") == "bright",
+		bright:    s.Choice("object", objectDark, objectBright) == objectBright,
 		radius:    s.Number("diameter_px", minDiameter, 10_000) / 2,
 		threshold: uint8(s.Number("threshold", 1, 254)),
 		fillHoles: s.Flag("fill_holes"),
@@ -156,7 +185,16 @@ func parse(tool recipe.Settings) inspection.Tool {
 	} else {
 		s.Require("object", "write dark or bright")
 	}
-	c.grey = parseGrey(s, c.bright)
+	c.grey = parseGrey(s)
+	if s.Has("grey") && (c.bright && c.grey.low == anyGrey.low || !c.bright && c.grey.high == anyGrey.high) {
+		s.Fail("grey", "narrow it to the objects of a good part", "it includes every background")
+	}
+	c.parseLimits(s)
+	return inspection.Tool{Checker: c, Colour: c.maxDeltaE > 0}
+}
+
+// parseLimits reads the limits of the objects' number, areas and appearance.
+func (c *checker) parseLimits(s recipe.Settings) {
 	c.appearance = parseAppearance(s)
 	c.min, c.max = s.Limits(0, maxCount)
 	if c.tones == nil && (c.min == nil || *c.min == 0) {
@@ -173,20 +211,16 @@ func parse(tool recipe.Settings) inspection.Tool {
 	case c.passesTwoAsOne():
 		s.Fail("max_area_px", "keep it below twice min_area_px", "two objects that touch would pass as one")
 	}
-	return inspection.Tool{Checker: c, Colour: c.maxDeltaE > 0}
 }
 
-func parseGrey(s recipe.Settings, bright bool) levels {
+func parseGrey(s recipe.Settings) levels {
 	if !s.Has("grey") {
 		return anyGrey
 	}
 	ends := s.Numbers("grey", 2, anyGrey.low, anyGrey.high)
 	grey := levels{ends[0], ends[1]}
-	switch {
-	case grey.low >= grey.high:
+	if grey.low >= grey.high {
 		s.Fail("grey", "write [low, high], with a margin for the light", "it is no range of grey levels")
-	case bright && grey.low == anyGrey.low, !bright && grey.high == anyGrey.high:
-		s.Fail("grey", "narrow it to the objects of a good part", "it includes every background")
 	}
 	return grey
 }
@@ -217,6 +251,8 @@ type blob struct {
 	// fault explains why the blob does not count as an object, for example "contains no round object". It is empty for
 	// a valid object.
 	fault string
+	// object describes the blob for another check. An ordinary count fills it in only if there is such a check.
+	object inspection.Object
 }
 
 const (
@@ -232,6 +268,24 @@ const (
 type census struct {
 	objects, unknown []blob
 	refusal          inspection.Problem // refusal says why the frame cannot be judged, or is empty.
+	specks           int                // specks is the number of specks of dust. Only a finder counts them.
+}
+
+func (c *census) add(b blob) {
+	if b.fault == "" {
+		c.objects = append(c.objects, b)
+	} else {
+		c.unknown = append(c.unknown, b)
+	}
+}
+
+// defects returns a defect for each blob that is no object, largest first.
+func (c *census) defects() (all []inspection.RegionDefect) {
+	for _, b := range slices.Backward(slices.SortedStableFunc(slices.Values(c.unknown), byArea)) {
+		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
+		all = append(all, inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place})
+	}
+	return all
 }
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
@@ -253,14 +307,15 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	var found census
 	input := &inspection.SavedCrop{Of: crop.Region(), Luma: grey, Pixels: frame, Pose: pose}
 	input, _ = c.correction.apply(input)
-	c.visitBlobs(pictureOf(input), func(b blob, _ vision.Region) {
+	var handed []vision.Region
+	c.visitBlobs(pictureOf(input), func(b blob, pixels vision.Region) {
 		b.place = pose.BoxToFrame(inspection.BoxOf(b.bounds.Add(crop.Region().Rect().Min)))
-		if b.fault == "" {
-			found.objects = append(found.objects, b)
-		} else {
-			found.unknown = append(found.unknown, b)
+		found.add(b)
+		if c.handsOn && b.fault == "" {
+			handed = append(handed, pixels)
 		}
 	})
+	describeObjects(found.objects, handed, input)
 	return found, nil
 }
 
@@ -339,13 +394,7 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	if len(found.objects) > 0 {
 		r.Values = append(r.Values, c.extremes(found.objects)...)
 	}
-	for _, b := range slices.Backward(slices.SortedStableFunc(slices.Values(found.unknown), byArea)) {
-		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
-		r.Defects = append(
-			r.Defects,
-			inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place},
-		)
-	}
+	r.Defects = found.defects()
 	r.OtherPlaces = c.otherWrongAreas(found.objects, r.Values)
 	return r
 }

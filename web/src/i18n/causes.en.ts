@@ -36,6 +36,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   REGION_TOO_SMALL: 'Box too small',
   ALL_BLACK: 'Image all black',
   ALL_WHITE: 'Image all white',
+  BACKGROUND_CHANGED: 'Background has changed',
   ONLY_NOISE: 'Only noise',
   OVEREXPOSED: 'Colour overexposed',
   NO_COLOUR: 'Image without colour',

@@ -34,6 +34,7 @@ export const causes: typeof en = {
   REGION_TOO_SMALL: '方框过小',
   ALL_BLACK: '图像全黑',
   ALL_WHITE: '图像全白',
+  BACKGROUND_CHANGED: '背景已改变',
   ONLY_NOISE: '图像只有噪声',
   OVEREXPOSED: '颜色过曝',
   NO_COLOUR: '图像没有颜色',

@@ -170,6 +170,8 @@ export const warnings = {
     `The replaced version ${p.version} of the model ${p.model} learned a part as good, and that decision no longer stands. Check any parts that it passed.`,
   THRESHOLDS_STALE: (p: Params) =>
     `The thresholds of ${p.recipe} were set for an earlier model. Check them, and save them again.`,
+  RISK_OBJECTS_UNCHECKED: (p: Params) =>
+    `The check ${p.tool} only finds objects, and nothing checks them. Choose what to check on each object.`,
   RISK_EMPTY_POCKET: (p: Params) =>
     `The check ${p.tool} can count an empty pocket as an object. Take the objects’ grey levels from the template.`,
   RISK_MASTER_UNMEASURED: (p: Params) =>

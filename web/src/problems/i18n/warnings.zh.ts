@@ -139,6 +139,8 @@ export const warnings: typeof en = {
   FORMER_MODEL_CONTRADICTED: (p) =>
     `模型 ${p.model} 已被替换的版本 ${p.version} 曾把一个工件当作良品学习，而该判定已被推翻。请复查它放行的工件。`,
   THRESHOLDS_STALE: (p) => `${p.recipe} 的阈值是为较早的模型设置的。请检查后重新保存。`,
+  RISK_OBJECTS_UNCHECKED: (p) =>
+    `检查项 ${p.tool} 只查找物体，没有任何检查项检查它们。请选择要对每个物体检查什么。`,
   RISK_EMPTY_POCKET: (p) => `检查项 ${p.tool} 可能把空穴计为物体。请从模板获取物体的灰度范围。`,
   RISK_MASTER_UNMEASURED: (p) =>
     `在测量标准件之前，检查项 ${p.tool} 不会放行任何工件。请在编辑器中显示标准件的图像，并输入其实际尺寸。`,
