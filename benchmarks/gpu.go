@@ -18,6 +18,7 @@ const (
 	gpuOverhead     = 50 * time.Millisecond
 	gpuPerSample    = 5 * time.Millisecond
 	gpuLargestBatch = 32
+	gpuBatchSizes   = "[1, 2, 4, 8, 16, 32]"
 	gpuBudget       = 600 * time.Millisecond
 	gpuModel        = "tiny"
 )
@@ -33,7 +34,7 @@ func gpuDeadlines(ctx context.Context, s *suite) error {
 		return err
 	}
 	dir := filepath.Join(s.Dir, s.id)
-	if err := writeGPUModel(s.Models, filepath.Join(dir, "models")); err != nil {
+	if err := writeGPUModel(s.Models, filepath.Join(dir, "models"), gpuBatchSizes); err != nil {
 		return err
 	}
 	if err := writeRecipe(filepath.Join(dir, "recipes"), gpuModel); err != nil {
@@ -47,8 +48,8 @@ func gpuDeadlines(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// writeGPUModel copies the model, and lets it take batches of up to gpuLargestBatch.
-func writeGPUModel(from, to string) error {
+// writeGPUModel copies the model, and gives it other batch sizes, which are a list in YAML.
+func writeGPUModel(from, to, batchSizes string) error {
 	if err := os.CopyFS(filepath.Join(to, gpuModel), os.DirFS(filepath.Join(from, gpuModel))); err != nil {
 		return err
 	}
@@ -57,11 +58,16 @@ func writeGPUModel(from, to string) error {
 	if err != nil {
 		return err
 	}
-	larger := bytes.Replace(manifest, []byte("[1, 2, 4, 8]"), []byte("[1, 2, 4, 8, 16, 32]"), 1)
-	if bytes.Equal(larger, manifest) {
+	changed := bytes.Replace(manifest, []byte("[1, 2, 4, 8]"), []byte(batchSizes), 1)
+	if bytes.Equal(changed, manifest) {
 		return errors.New(path + " no longer has the batch sizes 1 to 8: adapt writeGPUModel")
 	}
-	return os.WriteFile(path, larger, 0o600)
+	return os.WriteFile(path, changed, 0o600)
+}
+
+// gpuEnv returns the environment that gives a node the simulated GPU.
+func gpuEnv() []string {
+	return []string{fmt.Sprintf("ASSAY_FAILPOINT=gpu:%v+%v", gpuOverhead, gpuPerSample)}
 }
 
 // startGPUNode starts a node with a simulated GPU, and connects its cameras.
@@ -75,7 +81,7 @@ func startGPUNode(ctx context.Context, w *workload, program, dir string, threads
 		dir:       home,
 		recipes:   filepath.Join(dir, "recipes"),
 		models:    filepath.Join(dir, "models"),
-		env:       []string{fmt.Sprintf("ASSAY_FAILPOINT=gpu:%v+%v", gpuOverhead, gpuPerSample)},
+		env:       gpuEnv(),
 		overrides: []string{fmt.Sprint("inference.threads=", threads)},
 	})
 	if err != nil {

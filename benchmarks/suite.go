@@ -100,6 +100,8 @@ const (
 	idGPUDeadlines   = "gpu-deadlines"
 	idGPUPrefill     = "gpu-prefill"
 	idOneCamera      = "one-camera"
+	idObjectsCPU     = "objects-cpu"
+	idObjectsGPU     = "objects-gpu"
 	idOverload       = "lasting-overload"
 	idCapacity       = "stated-capacity"
 	idReplayLine     = "replay-beside-line"
@@ -127,6 +129,8 @@ func benchmarks() []benchmark {
 		{id: idGPUDeadlines, run: gpuDeadlines},
 		{id: idGPUPrefill, run: gpuPrefill().run},
 		{id: idOneCamera, run: oneCamera().run},
+		{id: idObjectsCPU, run: objectsCPU},
+		{id: idObjectsGPU, run: objectsGPU},
 		{id: idReplayLine, run: replayBesideLine, apart: true},
 		{id: idClusterScaling, run: clusterScaling, cluster: true},
 		{

@@ -7,7 +7,7 @@ read -ra arguments <<<"${ARGS:-}"
 
 evaluate() { # SCRIPT ARGUMENT...
   [ -x $venv/bin/pip ] || python3 -m venv $venv
-  $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy
+  $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy onnxruntime
   $venv/bin/python "models/training/$1" ${INSPECTION_DATA:+--data "$INSPECTION_DATA"} "${@:2}"
 }
 
@@ -41,6 +41,11 @@ choice_locate() { # Accuracy and time of locating, and taught parts at any angle
   make -s build
   go_acceptance -run '^TestLocateBars$' ./inference/locate
   evaluate eval_locate.py "${arguments[@]}"
+}
+
+choice_objects() { # A detector and a second model on its boxes, through a node and in Python
+  make -s build
+  evaluate eval_objects.py
 }
 
 choice_codes() { # Real and generated codes, read through a node

@@ -209,7 +209,8 @@ func (c *checker) parseLimits(s recipe.Settings) {
 	case c.maxArea < c.minArea:
 		s.Fail("max_area_px", "raise it", "it is below the smallest area of %g: no part would pass", c.minArea)
 	case c.passesTwoAsOne():
-		s.Fail("max_area_px", "keep it below twice min_area_px", "two objects that touch would pass as one")
+		s.Fail("max_area_px", "keep it below twice min_area_px, or have each object checked with find_only",
+			"two objects that touch would pass as one")
 	}
 }
 

@@ -24,7 +24,7 @@ func (f Frame) assistant(t testing.TB, outline, tool string) (assistingChecker, 
 	if !ok {
 		t.Fatalf("%s is no inspection.Assistant", tool)
 	}
-	return checker, f.crop(r.Regions[0])
+	return checker, f.Crop(r.Regions[0])
 }
 
 // Sketch runs a tool on the frame, and returns the overlays that the tool draws, grouped by role. The arguments outline

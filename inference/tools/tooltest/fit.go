@@ -81,7 +81,7 @@ func (f Frame) Inspect(t testing.TB, r *inspection.Recipe) (autolimit.Image, ins
 	for _, g := range r.ToolRegions("") {
 		crop := &inspection.SavedCrop{Of: g, Pixels: f.Pixels, Pose: f.Pose}
 		if f.Pixels.Channels == 1 {
-			crop = f.crop(g)
+			crop = f.Crop(g)
 		}
 		output, err := r.Tools[g.Tool].Checker.Run(crop)
 		if err != nil {

@@ -30,7 +30,7 @@ func ProposeLimits(t testing.TB, outline, tool string, good ...Frame) (string, a
 	parts := make([]autolimit.Part, len(good))
 	for i, f := range good {
 		for k, result := range f.Judge(t, outline, tool).Regions {
-			output, _ := check.Checker.Run(f.crop(r.Regions[k])) // Judge has just run the tool without an error.
+			output, _ := check.Checker.Run(f.Crop(r.Regions[k])) // Judge has just run the tool without an error.
 			readings := autolimit.ReadingsOf(check.Name, check.Checker, result.Values, output)
 			parts[i].Readings = append(parts[i].Readings, readings...)
 		}

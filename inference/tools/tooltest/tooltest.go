@@ -117,7 +117,7 @@ func (f Frame) Judge(t testing.TB, outline, tool string) Ruling {
 	r.PxPerMM = map[string]float64{"*": f.PxPerMM}
 	outputs := map[string]inspection.Observation{}
 	for _, g := range r.Regions { // There can be several regions, because the outline may repeat in a grid.
-		output, err := r.Tools["t"].Checker.Run(f.crop(g))
+		output, err := r.Tools["t"].Checker.Run(f.Crop(g))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,8 +147,8 @@ func wantNumbersDeclared(t testing.TB, checker inspection.Checker, regions []ins
 	}
 }
 
-// crop cuts a region out of the frame. The result's Luma image is correct only if f.Pose is zero.
-func (f Frame) crop(region inspection.Region) *inspection.SavedCrop {
+// Crop cuts a region out of the frame. The result's Luma image is correct only if f.Pose is zero.
+func (f Frame) Crop(region inspection.Region) *inspection.SavedCrop {
 	area := region.Rect()
 	first := area.Min.Y*f.Pixels.Width + area.Min.X
 	luma := f.Pixels.Bytes

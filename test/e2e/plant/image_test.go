@@ -33,6 +33,8 @@ type look struct {
 	// hasNeighbour is true if the image shows two parts: the expected part, lying on its back, and a neighbour. Any
 	// flaws are drawn on the neighbour.
 	hasNeighbour bool
+	// isCrowded is true if the tray holds more loose parts than the recipe allows. None of them has a flaw.
+	isCrowded bool
 	// isLagging is true if the camera still uses the exposure of its previous image, even if the recipe has changed.
 	isLagging bool
 	// calledNode is the index of the node that gets the image in a unary call. It is nil if the image is streamed.
@@ -53,6 +55,8 @@ func (l look) String() string {
 		return fmt.Sprintf("%s, but with the code of part %d", text, *l.otherPart)
 	case l.isUnreadable:
 		return text + ", without a readable code"
+	case l.isCrowded:
+		return text + ", with too many loose parts"
 	case l.hasNeighbour:
 		return "on its back, beside a neighbour with " + text
 	}
@@ -66,11 +70,19 @@ var (
 	notchBox    = image.Rect(20, 92, 70, 104) // The notch lets the node work out the panel's orientation.
 	boardBoxes  = [2]image.Rectangle{image.Rect(18, 18, 82, 82), image.Rect(94, 18, 158, 82)}
 	codeBox     = image.Rect(176, 0, 256, 80)
+	// In a cell with objects, the second board is one of a few loose boards that lie anywhere on a tray.
+	trayBox = image.Rect(0, 120, 256, 220)
 )
+
+// maxObjects is the largest number of loose boards that the recipe allows. The tray has room for one more.
+const maxObjects = 2
 
 func (l layout) frameBox() image.Rectangle {
 	if l.locator {
 		return image.Rect(-16, -16, 192, 272)
+	}
+	if l.objects {
+		return templateBox.Union(trayBox)
 	}
 	return templateBox.Union(codeBox)
 }
@@ -85,15 +97,39 @@ func fill(im *image.Gray, box image.Rectangle, grey byte) {
 	}
 }
 
+// The grey levels of a simulated image.
+const beltGrey, panelGrey, boardGrey = 20, 150, 65
+
+// paintFlaw paints a flaw on the top left quarter of a board.
+func paintFlaw(im *image.Gray, board image.Rectangle, f flaw) {
+	fill(im, image.Rectangle{Min: board.Min, Max: board.Min.Add(board.Size().Div(2))}, boardGrey+byte(f))
+}
+
+// paintTray paints loose boards at random places. One of them has the flaw of the second board.
+func paintTray(im *image.Gray, l look) {
+	const pitch, margin = 80, 8
+	count := 1 + rand.N(maxObjects)
+	if l.isCrowded {
+		count = maxObjects + 1
+	}
+	for i, place := range rand.Perm(maxObjects + 1)[:count] {
+		corner := trayBox.Min.Add(image.Pt(place*pitch+margin+rand.N(margin), margin+rand.N(2*margin)))
+		board := image.Rectangle{Min: corner, Max: corner.Add(boardBoxes[1].Size())}
+		fill(im, board, boardGrey)
+		if i == 0 {
+			paintFlaw(im, board, l.flaws[1])
+		}
+	}
+}
+
 func paintPanel(bounds image.Rectangle, flaws [2]flaw) *image.Gray {
-	const belt, panel, board = 20, 150, 65
 	im := image.NewGray(bounds)
-	fill(im, bounds, belt)
-	fill(im, panelBox, panel)
-	fill(im, notchBox, board)
+	fill(im, bounds, beltGrey)
+	fill(im, panelBox, panelGrey)
+	fill(im, notchBox, boardGrey)
 	for i, box := range boardBoxes {
-		fill(im, box.Inset(-2), board)
-		fill(im, image.Rectangle{Min: box.Min, Max: box.Min.Add(box.Size().Div(2))}, board+byte(flaws[i]))
+		fill(im, box.Inset(-2), boardGrey)
+		paintFlaw(im, box, flaws[i])
 	}
 	return im
 }
@@ -101,7 +137,10 @@ func paintPanel(bounds image.Rectangle, flaws [2]flaw) *image.Gray {
 func (c *cell) paint(l look, code string) inspection.Image {
 	im := paintPanel(c.frameBox(), l.flaws)
 	if l.hasNeighbour {
-		fill(im, panelBox.Add(image.Pt(0, 136)), 150)
+		fill(im, panelBox.Add(image.Pt(0, 136)), panelGrey)
+	}
+	if c.objects {
+		paintTray(im, l)
 	}
 	if c.codes && !l.isUnreadable {
 		mark := codetest.Mark{Text: code, X: 40, Y: 40, ModulePx: 4}
@@ -136,8 +175,14 @@ func (l layout) recipeRequest(product *recipe, r revision) *assayv1.ApplyRecipeR
 	head += fmt.Sprintf("eject_only: %t\n", r.isStrict) // The oracle ignores this key, which must change no answer.
 	tools := fmt.Sprintf("tools:\n  surface: {model: tiny, classes: {'*': {reject_at: %v}}}\n", limit)
 	regions := "regions:\n"
-	for i, box := range boardBoxes {
-		regions += fmt.Sprintf("  - {name: board-%d, unit: '%[1]d', tool: surface, box: %s}\n", i+1, corners(box))
+	places := [2]string{"box: " + corners(boardBoxes[0]), "box: " + corners(boardBoxes[1])}
+	if l.objects {
+		regions += fmt.Sprintf("  - {name: tray, tool: finder, box: %s}\n", corners(trayBox))
+		tools += "  finder: {count: {find_only: true, object: bright, min_contrast: 25, min_area_px: 1000}}\n"
+		places[1] = fmt.Sprintf("each: {of: tray, max: %d}", maxObjects)
+	}
+	for i, place := range places {
+		regions += fmt.Sprintf("  - {name: board-%d, unit: '%[1]d', tool: surface, %s}\n", i+1, place)
 	}
 	if l.codes {
 		regions += fmt.Sprintf("  - {name: mark, tool: reader, box: %s}\n", corners(codeBox))

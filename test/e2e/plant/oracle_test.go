@@ -164,6 +164,8 @@ func (r *run) againstImage(board int) objection {
 		return objection{promise: "no part passes on another part's image"}
 	case r.hasNeighbour && !r.isAccepted:
 		return objection{promise: "no part passes on its neighbour's image"}
+	case r.isCrowded && board != 0 && !r.isAccepted:
+		return objection{promise: "objects that were not checked do not pass"}
 	case r.recipe != nil && r.exposure != r.recipe.exposureOf(r.judge) && !r.isAccepted:
 		return objection{promise: "no part passes with another product's exposure"}
 	case r.isUnreadable && !r.isDecided:

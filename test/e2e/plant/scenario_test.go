@@ -167,6 +167,7 @@ type layout struct {
 	home           int
 	codes          bool
 	locator        bool
+	objects        bool // objects is true if a finder hands loose boards to the model.
 	challengeParts bool
 	plc            bool // plc is true if a PLC controls the cell's last station.
 	hermes         bool
@@ -263,6 +264,7 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	s.home = cell % nodeCount
 	s.codes = equipment%3 == 0
 	s.locator = equipment == 1
+	s.objects = equipment == 4 || equipment == 5
 	s.plc = equipment%4 == 0
 	s.hermes = equipment%4 == 2
 	s.actions = slices.Concat(mainFeatures[cell]...)
@@ -349,6 +351,7 @@ func (s *cellSource) draw() operation {
 		op.look.calledNode = new(op.node)
 	}
 	op.look.hasNeighbour = s.locator && random.IntN(5) == 0
+	op.look.isCrowded = s.objects && op.look.flaws[1] == flawless && op.node == (op.part+1)%nodeCount
 	op.look.isUnreadable = s.codes && random.IntN(10) == 0
 	if other := s.drawPart(); s.codes && !op.look.isUnreadable && other != op.part && random.IntN(3) == 0 {
 		op.look.otherPart = &other

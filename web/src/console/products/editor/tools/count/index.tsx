@@ -4,45 +4,13 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
-import { isProposed, setProposed } from '../../proposal.ts'
-import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
+import { listAt, textAt } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
-import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts as colourTexts } from '../colour/i18n/index.ts'
+import { allowAnyShape, areasOf, pinAreas } from './edits.ts'
 import { texts } from './i18n/index.ts'
-
-/** The limits of the area that are in force, whether the recipe states them or not. Mirrors count.parse. */
-function areasOf(recipe: Recipe, tool: Path) {
-  const stated = (key: string) => Number(textAt(recipe, [...tool, 'count', key]))
-  const min = stated('min_area_px') || Math.round(0.8 * Math.PI * (stated('diameter_px') / 2) ** 2)
-  return { min_area_px: min, max_area_px: stated('max_area_px') || Math.floor(1.6 * min) }
-}
-
-/** States both limits of the area, because their defaults would follow an edit of another key. */
-const pinAreas = (tool: Path) => (yaml: string) =>
-  Object.entries(areasOf(parseRecipe(yaml)!, tool)).reduce(
-    (text, [key, area]) => (area ? setValue(text, [...tool, 'count', key], area) : text),
-    yaml,
-  )
-
-/**
- * Lets objects pass that are not round. Without a diameter, the largest area must be less than twice the smallest, or
- * two touching objects could pass as one. Proposed areas are narrowed to that ratio, and typed areas stay.
- */
-function dropDiameter(yaml: string, tool: Path): string {
-  const widestRatio = 1.95
-  const at = (key: string) => [...tool, 'count', key]
-  const recipe = parseRecipe(yaml)!
-  if (!textAt(recipe, at('diameter_px'))) return yaml
-  const dropped = removeValue(pinAreas(tool)(yaml), at('diameter_px'))
-  const { min_area_px: min, max_area_px: max } = areasOf(recipe, tool)
-  const mayNarrow = ['min_area_px', 'max_area_px'].every((key) => isProposed(recipe, at(key)))
-  if (max < 2 * min || !mayNarrow || valueAt(recipe, at('enclosed'))) return dropped
-  const least = Math.ceil(Math.sqrt((min * max) / widestRatio))
-  const raised = setProposed(dropped, at('min_area_px'), least)
-  return setProposed(raised, at('max_area_px'), Math.floor(widestRatio * least))
-}
 
 function CountSettings({ path }: ToolFormProps) {
   const text = useTexts(texts)
@@ -118,8 +86,6 @@ function Appearance({ path }: { path: Path }) {
   const at = (...keys: Path) => [...path, 'count', ...keys]
   const has = (key: string) => listAt(recipe, at(key)).length > 0
   const features = Object.entries(text.shapeLimits).filter(([key]) => has(key))
-  const allowAnyShape = (yaml: string) =>
-    features.reduce((edited, [key]) => setValue(edited, at(key), 'any'), dropDiameter(yaml, path))
   const allowAnyColour = (yaml: string) =>
     removeValue(setValue(yaml, at('colour'), 'any'), at('max_delta_e'))
   return (
@@ -136,7 +102,10 @@ function Appearance({ path }: { path: Path }) {
       </div>
       <div className="button-row">
         {(features.length > 0 || textAt(recipe, at('diameter_px'))) && (
-          <button className="button-secondary" onClick={() => changeText(allowAnyShape)}>
+          <button
+            className="button-secondary"
+            onClick={() => changeText((yaml) => allowAnyShape(yaml, path))}
+          >
             {text.anyShape}
           </button>
         )}

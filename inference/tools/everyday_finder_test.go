@@ -1,0 +1,103 @@
+//go:build acceptance
+
+package tools_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const firstFinder = "count: {find_only: true}"
+
+func wholeImage(p photo) string {
+	return fmt.Sprintf("box: [0, 0, %d, %d]", p.Pixels.Width, p.Pixels.Height)
+}
+
+// findsCleanly reports whether a finder hands on the wanted number of objects, and reports no defect.
+func findsCleanly(t *testing.T, p photo, tool string, want float64) bool {
+	got := p.Judge(t, wholeImage(p), tool)
+	isRight := got.Verdict == inspection.Pass && got.Number("count") == want
+	if !isRight {
+		t.Logf("%s: %v objects, want %v; %s", p.name, got.Number("count"), want, got.Detail)
+	}
+	return isRight
+}
+
+func TestEverydayFinderOnGoodParts(t *testing.T) {
+	for _, c := range []struct {
+		set    string
+		images int
+		least  int // least is the number of good images in which the part must be found cleanly.
+	}{{"fryum", 80, 80}, {"screw", 80, 80}, {"capsule", 59, 59}} {
+		t.Run(c.set, func(t *testing.T) {
+			template := colourPhotos(t, "teach/"+c.set+"/train/good/000.jpg", 1)[0]
+			tool := must(template.Propose(t, wholeImage(template), firstFinder))
+			right := 0
+			for _, p := range colourPhotos(t, "teach/"+c.set+"/test/good/*", c.images) {
+				if findsCleanly(t, p, tool, 1) {
+					right++
+				}
+			}
+			t.Logf("%d of %d are found cleanly (bar %d) with %s", right, c.images, c.least, tool)
+			if right < c.least {
+				t.Error("MISSED")
+			}
+		})
+	}
+}
+
+func TestEverydayFinderOnRods(t *testing.T) {
+	rods := colourPhotos(t, "photos/rods/*.bmp", 15)
+	// The blobs were counted by eye. Rods that touch are one blob.
+	blobs := []float64{3, 3, 3, 2, 2, 2, 3, 3, 3, 4, 2, 1, 2, 3, 2}
+	for template, least := range map[int]int{0: 13, 9: 13, 13: 13} {
+		tool := must(rods[template].Propose(t, wholeImage(rods[template]), firstFinder))
+		right := 0
+		for i, p := range rods {
+			if findsCleanly(t, p, tool, blobs[i]) {
+				right++
+			}
+		}
+		t.Logf("%s: %d of 15 are right (bar %d) with %s", rods[template].name, right, least, tool)
+		if right < least {
+			t.Error("MISSED")
+		}
+	}
+}
+
+// recolourWheel returns a copy of a photograph in which each channel of the wheel is multiplied by a factor.
+func recolourWheel(p photo, factors [3]float64) tooltest.Frame {
+	const redOfWheel = 130
+	f := p.Frame
+	f.Pixels.Bytes = slices.Clone(f.Pixels.Bytes)
+	for pixel := range slices.Chunk(f.Pixels.Bytes, 3) {
+		if pixel[0] > redOfWheel {
+			for k, factor := range factors {
+				pixel[k] = uint8(factor * float64(pixel[k]))
+			}
+		}
+	}
+	return f
+}
+
+// The wheels are real, and their burns are painted. They are darker than the belt, as bright as the belt, or brighter.
+func TestEverydayFinderOnBurntWheels(t *testing.T) {
+	template := colourPhotos(t, "teach/fryum/train/good/000.jpg", 1)[0]
+	tool := must(template.Propose(t, wholeImage(template), firstFinder))
+	for _, factors := range [][3]float64{{0.1, 0.1, 0.1}, {0.3, 0.3, 0.3}, {0.45, 0.3, 0.2}, {0.5, 0.5, 0.5}, {0.7, 0.5, 0.4}} {
+		passed := 0
+		for _, p := range colourPhotos(t, "teach/fryum/test/good/00*", 10) {
+			if recolourWheel(p, factors).Judge(t, wholeImage(p), tool).Verdict == inspection.Pass {
+				passed++
+			}
+		}
+		t.Logf("%v: %d of 10 pass", factors, passed)
+		if passed > 0 {
+			t.Error("MISSED")
+		}
+	}
+}
