@@ -58,7 +58,7 @@ func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 }
 type planner func(grade taught.Grade, side int) (*Model, time.Duration, error)
 
 // choose returns the untrained model that the request gets, with its Choice (ADR 0095). Unless the request states a
-// grade or a size, that model has the grade "fine" if it needs at most half of the cycle time, and otherwise "standard".
+// grade or a size, the model has grade "fine" if that needs at most half of the cycle time, and otherwise "standard".
 func (r Request) choose(plan planner) (*Model, error) {
 	c := Choice{Grade: cmp.Or(r.Grade, taught.Standard), ReviewShare: r.ReviewShare}
 	if r.chooses() && r.Backbone == nil {

@@ -152,6 +152,28 @@ func TestCommandStopsForOutliersAndWarnsOfOldThresholds(t *testing.T) {
 	l.waitForWarning("the thresholds of recipe cover were set before cover@2")
 }
 
+func TestGateObjectsToHeldOutEscapesUnlessTeachingAcceptsThem(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	check(l.apply(strings.Replace(must(l.create(goodCovers(20))).GetYaml(), "review_at: 0.5", "review_at: 0.62", 1)))
+	// The active model flags every stamp. The next model learns that stamps are good, so it misses the bad cover.
+	for number := range 4 {
+		l.decide(110+number, parts.Stamped, "judged_good")
+	}
+	missed := l.decide(7, parts.Stamped, "judged_bad")
+	const objection = "misses held-out defects that the active model found: "
+	command := []string{"teach", "--name=cover", "--decisions", "--accept-outliers", "--release"}
+	_, errs, _ := l.Assay(command...)
+	testutil.WantText(t, errs, objection+missed)
+	_, errs, _ = l.Assay("recipes", "release", "cover@2", "--reason", "by its name")
+	testutil.WantText(t, errs, objection+missed)
+
+	out, errs, _ := l.Assay(append(command, "--accept-escapes")...)
+	if !strings.Contains(out, "unless it has learned them:\n  "+missed) || strings.Contains(errs, objection) {
+		t.Errorf("got %q and %q, want the warning without the objection", out, errs)
+	}
+}
+
 // waitForWarning waits until one warning of the node's status has all the texts.
 func (l line) waitForWarning(texts ...string) {
 	l.t.Helper()
