@@ -208,7 +208,8 @@ func checkTool(r *inspection.Recipe, m *models.Model) error {
 	for _, g := range r.Regions {
 		size := g.Rect().Size()
 		for _, in := range m.Manifest.Inputs {
-			if g.Tool != "" && g.Each == nil && in.Resize == models.ResizeNone && (size.X != in.Width || size.Y != in.Height) {
+			if g.Tool != "" && g.Each == nil && in.Resize == models.ResizeNone &&
+				(size.X != in.Width || size.Y != in.Height) {
 				return fmt.Errorf("%w: region %s is %d x %d px, and model %s takes only %d x %d: give it that size",
 					inspection.ErrInvalid, g.Name, size.X, size.Y, m.Ref.Label(), in.Width, in.Height)
 			}

@@ -36,8 +36,8 @@ type toolFrame struct {
 	refs atomic.Int64
 
 	// regions and groups start with the regions that have a fixed place. The objects follow once they have been found.
-	regions []*regionTask
-	groups  []*toolGroup
+	regions    []*regionTask
+	groups     []*toolGroup
 	objectSets []*objectSet
 
 	facts inspection.ImageFacts
