@@ -90,6 +90,7 @@ func (c *evaluation) objectResult(o Object, seen Observation) ObjectResult {
 	out.Score = g.Score
 	out.Verdict = g.Verdict
 	out.Values = g.Values
+	out.ClassEvidence = g.ClassEvidence
 	out.Class, _ = g.Class()
 	if scores := slices.Concat(seen.Distributions...); out.Class == "" && len(scores) > 0 {
 		out.Class = slices.MaxFunc(scores, func(a, b Candidate) int { return cmp.Compare(a.Score, b.Score) }).Class

@@ -50,6 +50,8 @@ type PLCValue struct {
 //
 // A value is valid only if exactly one usable frame measured it. If the frames could not be matched to the PLC's
 // request, for example after a double trigger, they might show a neighbouring part, and so no value is valid.
+// The number of a class that an operator has dismissed or changed is not valid either. If that class is an
+// object's, no count of a class in the object's region is valid.
 func (r *Recipe) PLCValuesOf(frames []Result) (values [MaxPLCValues]PLCValue) {
 	if r == nil {
 		return values
@@ -79,9 +81,10 @@ func (v ValueRef) measurements(frames []Result) (found []Value) {
 		if !usable || v.View != "" && v.View != frames[i].Frame.View {
 			continue
 		}
-		for _, g := range j.Regions {
+		for _, g := range frames[i].withDecidedClasses(j.Regions) {
 			for _, value := range g.Values {
-				if g.Name == v.Region && value.Name == v.Value && value.Number != nil {
+				if g.Name == v.Region && value.Name == v.Value && value.Number != nil &&
+					!g.countsOverruledClass(value.Name) {
 					found = append(found, value)
 				}
 			}

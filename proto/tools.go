@@ -57,32 +57,36 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Cause:   FromProblem(g.Cause),
 		Cell:    cellOf(g.Name),
 		Objects: MapSlice(g.Objects, fromObjectResult),
+
+		ClassEvidence: fromClassEvidence(g.ClassEvidence),
 	}
 }
 
 func fromObjectResult(o inspection.ObjectResult) *assayv1.ObjectResult {
 	return &assayv1.ObjectResult{
-		Number: FromInt(o.Number),
-		Box: FromBox(o.Box),
-		Class: o.Class,
-		Score: o.Score,
-		Verdict: FromVerdict(o.Verdict),
-		Values: MapSlice(o.Values, FromValue),
-		FinderClass: o.FinderClass,
-		FinderScore: o.FinderScore,
+		Number:        FromInt(o.Number),
+		Box:           FromBox(o.Box),
+		Class:         o.Class,
+		Score:         o.Score,
+		Verdict:       FromVerdict(o.Verdict),
+		Values:        MapSlice(o.Values, FromValue),
+		FinderClass:   o.FinderClass,
+		FinderScore:   o.FinderScore,
+		ClassEvidence: fromClassEvidence(o.ClassEvidence),
 	}
 }
 
 func toObjectResult(m *assayv1.ObjectResult) inspection.ObjectResult {
 	return inspection.ObjectResult{
-		Number: int(m.GetNumber()),
-		Box: ToBox(m.GetBox()),
-		Class: m.GetClass(),
-		Score: m.GetScore(),
-		Verdict: ToVerdict(m.GetVerdict()),
-		Values: MapSlice(m.GetValues(), ToValue),
-		FinderClass: m.GetFinderClass(),
-		FinderScore: m.GetFinderScore(),
+		Number:        int(m.GetNumber()),
+		Box:           ToBox(m.GetBox()),
+		Class:         m.GetClass(),
+		Score:         m.GetScore(),
+		Verdict:       ToVerdict(m.GetVerdict()),
+		Values:        MapSlice(m.GetValues(), ToValue),
+		FinderClass:   m.GetFinderClass(),
+		FinderScore:   m.GetFinderScore(),
+		ClassEvidence: toClassEvidence(m.GetClassEvidence()),
 	}
 }
 
@@ -109,6 +113,25 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Warning: m.GetWarning(),
 		Cause:   ToProblem(m.GetCause()),
 		Objects: MapSlice(m.GetObjects(), toObjectResult),
+
+		ClassEvidence: toClassEvidence(m.GetClassEvidence()),
+	}
+}
+
+func fromClassEvidence(e *inspection.ClassEvidence) *assayv1.ClassEvidence {
+	if e == nil {
+		return nil
+	}
+	return &assayv1.ClassEvidence{Likeliest: MapSlice(e.Likeliest, FromInt), Unsure: string(e.Unsure)}
+}
+
+func toClassEvidence(m *assayv1.ClassEvidence) *inspection.ClassEvidence {
+	if m == nil {
+		return nil
+	}
+	return &inspection.ClassEvidence{
+		Likeliest: MapSlice(m.GetLikeliest(), func(number int32) int { return int(number) }),
+		Unsure:    inspection.UnsureReason(m.GetUnsure()),
 	}
 }
 

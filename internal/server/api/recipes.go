@@ -115,6 +115,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		PxPerMm:       r.PxPerMM,
 		Noun:          r.Noun,
 		Classes:       fromClasses(r.Classes),
+		Sort:          fromSortClasses(r.Classifier),
 		Tools:         fromTools(st),
 		PlcValues:     proto.MapSlice(r.PLCValues, inspection.ValueRef.String),
 	}
@@ -133,14 +134,15 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 			Exclude: g.Exclude,
 			Unit:    g.Unit,
 			Tool:    g.Tool,
+			Demand:  g.Demand,
 		}
 		if e := g.Each; e != nil {
 			region.Each = &assayv1.ObjectRule{
-				Of: e.Of,
-				Min: proto.FromInt(e.Min),
-				Max: proto.FromInt(e.Max),
+				Of:       e.Of,
+				Min:      proto.FromInt(e.Min),
+				Max:      proto.FromInt(e.Max),
 				MarginPx: e.MarginPx,
-				Upright: e.Upright,
+				Upright:  e.Upright,
 			}
 		}
 		for _, p := range g.Polygon {
@@ -159,6 +161,7 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			ModelSelector: t.Model.String(),
 			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
 			Classes:       fromClasses(t.Classes),
+			Sort:          fromSortClasses(t.Classifier),
 			Bit:           uint32(t.Bit),
 			SetsSerial:    t.Identity.Serial == inspection.IdentitySets,
 			Faults:        fromFaults(t.Faults),
@@ -167,6 +170,15 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 		}
 	}
 	return tools
+}
+
+func fromSortClasses(rules *inspection.ClassifierRules) []*assayv1.SortClass {
+	if rules == nil {
+		return nil
+	}
+	return proto.MapSlice(rules.Classes, func(c inspection.SortClass) *assayv1.SortClass {
+		return &assayv1.SortClass{Name: c.Name, Number: proto.FromInt(c.Number), Pass: c.Pass}
+	})
 }
 
 func fromFaults(names map[inspection.Fault]inspection.FaultName) map[string]*assayv1.FaultName {
