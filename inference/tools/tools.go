@@ -2,7 +2,7 @@
 // reader. Any program that parses recipes must import it.
 //
 // Each tool is a subpackage that implements inspection.Checker. Tools must build without cgo, because the command-line
-// client validates recipes too. See "Adding a tool" in CONTRIBUTING.md.
+// client validates recipes too. See inference/tools/README.md.
 package tools
 
 import (

@@ -26,7 +26,7 @@ func TestEveryKindHasSweeps(t *testing.T) {
 		}
 		if !slices.ContainsFunc(files, func(file string) bool { return callsRunSweeps(t, file) }) {
 			t.Errorf(
-				`no test in the folder %s calls tooltest.RunSweeps: see "Adding a tool" in CONTRIBUTING.md`,
+				`no test in the folder %s calls tooltest.RunSweeps: see inference/tools/README.md`,
 				folder,
 			)
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // ToolKind describes one kind of tool that a recipe can run on a region of the image, such as a gauge. See "Adding a
-// tool" in CONTRIBUTING.md.
+// tool" in inference/tools/README.md.
 type ToolKind struct {
 	// Name is the YAML key that selects this kind of tool, such as "gauge". The Keys struct must have a field with this
 	// yaml tag.

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// Feature contains the hooks through which a package extends a node. See "Adding a feature" in CONTRIBUTING.md.
+// Feature contains the hooks through which a package extends a node. See "Adding a feature" in internal/README.md.
 type Feature struct {
 	Mount func(*Host) // registers the handlers before the server starts
 	// Run does the feature's background work until the context ends. It may be nil.
