@@ -75,6 +75,9 @@ type TestItem struct {
 	Boxes   []Box // the confirmed and missed defects, in frame pixels; may be empty
 	Decided DecidedCalls
 	Classes []ClassLabel // the classes that an engineer has given to regions, sorted by region
+	// Proposed has the classes that operators have given in review. No model learns them, and no test counts them,
+	// until an engineer has copied them to Classes.
+	Proposed []ClassLabel
 
 	Use ImageUse
 	// Serial identifies the physical part, and may be empty. Unlike Frame.Serial, it may have been read from the image.
@@ -97,6 +100,8 @@ type ClassLabel struct {
 	Name   string `json:"name"`   // Name is the name that the class had when the region was labelled.
 	// Fails is true if the class could not pass in this region when the region was labelled.
 	Fails bool `json:"fails,omitempty"`
+	// Object is true if the label belongs to one object of the region. Crop is then the object's box, in frame pixels.
+	Object bool `json:"object,omitempty"`
 }
 
 // Name returns the file's name, or the result's id.

@@ -1574,7 +1574,7 @@ paths:
     get:
       tags:
         - Images
-      description: Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input.
+      description: Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input. For a classifier, it is an example of one class.
       operationId: getTaughtImageView
       parameters:
         - name: id
@@ -1585,7 +1585,7 @@ paths:
             type: string
         - name: key
           in: path
-          description: The training image's key, as returned by GET /v1/results/{id}/taught.
+          description: The training image's key, as returned by GET /v1/results/{id}/taught. The key class-NUMBER-TOOL selects an example of a classifier's class. Leave TOOL empty if the recipe has no tools, as in "class-2-".
           required: true
           schema:
             type: string
@@ -10941,6 +10941,22 @@ components:
         - granted
         - claim
         - result
+    ClassEvidence:
+      type: object
+      properties:
+        likeliest:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: The numbers of up to three of the recipe's classes, the likeliest first.
+        unsure:
+          type: string
+          description: Why the answer is unsure, or empty if it is clear. It is "close" if two classes have similar scores, and "unlisted" if the recipe lacks the model's answer. "missing", "unfamiliar", "colour" and "exposure" say how the image differs from the examples of the likeliest class.
+      description: What helps an operator to give a class to a region that a classifier has flagged.
+      required:
+        - likeliest
+        - unsure
     ClassExample:
       type: object
       properties:
@@ -11025,11 +11041,34 @@ components:
           items:
             $ref: '#/components/schemas/ClassPair'
           description: The pairs of classes that the model cannot tell apart reliably.
+        backgroundDiffers:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassPair'
+          description: The pairs of classes whose backgrounds differ, so that the border of the region alone tells them apart. The model may then judge the background instead of the part, however good the answers in `examples` are.
+        parts:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: How many different parts each class was taught from, in the order of `classes`. Images that have the same serial, or that are near duplicates, count as one part.
+        unseen:
+          type: array
+          items:
+            $ref: '#/components/schemas/RegionClasses'
+          description: The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings.
+        allClassesPass:
+          type: boolean
+          description: True if no class fails everywhere, so that none can stand for an image without a part.
       description: The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
       required:
         - classes
         - examples
         - confused
+        - backgroundDiffers
+        - parts
+        - unseen
+        - allClassesPass
     ClassRule:
       type: object
       properties:
@@ -11838,6 +11877,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Cell'
           description: The region's row and column, if the region is part of a grid.
+        object:
+          type: integer
+          description: The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+          format: int32
       description: A possible defect, and how the recipe's rules rated it.
       required:
         - id
@@ -11856,6 +11899,7 @@ components:
         - templateBox
         - count
         - polygon
+        - object
     DefectChange:
       type: object
       properties:
@@ -12073,6 +12117,10 @@ components:
         bulkId:
           type: string
           description: Set if the operator decided many frames at once, and identifies that bulk decision. Such a decision sets the verdict, but is not used for training.
+        classNumber:
+          type: integer
+          description: The number of the class that the operator gave to a classifier's region, or 0. `class` contains that class's name.
+          format: int32
       description: An operator's decision on a result. If two decisions concern the same defect or frame, the one recorded later applies.
       required:
         - kind
@@ -12089,6 +12137,7 @@ components:
         - blind
         - revision
         - bulkId
+        - classNumber
     DispositionKind:
       description: |-
         What an operator decided, and about what.
@@ -13096,20 +13145,14 @@ components:
     GetTeachingProgressResponse:
       type: object
       properties:
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that have been tried so far.
         done:
           type: integer
-          description: The number of completed steps for the current candidate.
+          description: The number of completed steps.
           format: int32
         total:
           type: integer
           format: int32
       required:
-        - candidates
         - done
         - total
     GetTestSetResponse:
@@ -15214,7 +15257,7 @@ components:
           type: string
           description: Required idempotency key of up to 256 bytes, such as a random UUID.
         kind:
-          description: Required.
+          description: Required, unless class_number is set.
           allOf:
             - $ref: '#/components/schemas/DispositionKind'
         judgement:
@@ -15248,6 +15291,10 @@ components:
           description: The revision of the result that the operator saw. For RecordPartDispositions, give the part's revision instead. The call returns ABORTED if the revision is out of date. The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns ABORTED.
           pattern: ^-?[0-9]+$
           example: "17"
+        classNumber:
+          type: integer
+          description: 'Gives this class to the region in which a classifier has called the defect. The class''s rule then decides the defect: the node records FALSE_CALL if the class passes in the region, and REAL if it does not. No other defect changes. `kind` and `class` may be left out, and the call returns INVALID_ARGUMENT if they contradict the recipe. To say that the region shows none of the classes, send REAL with the class "no_class" and without a number.'
+          format: int32
       description: An operator's decision that is to be recorded.
       required:
         - id
@@ -15342,6 +15389,83 @@ components:
           description: The number of the class. The number 0 removes the object's label.
           format: int32
       description: Gives a class to one object of an image.
+    ObjectResult:
+      type: object
+      properties:
+        number:
+          type: integer
+          description: The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+          format: int32
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The object's bounding box, in pixels of the frame.
+          nullable: true
+        class:
+          type: string
+          description: A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`.
+        score:
+          type: number
+          description: The highest defect score on the object, as in RegionResult.
+          format: double
+        verdict:
+          description: The verdict for this object alone.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/ToolValue'
+          description: A taught classifier's values for this object.
+        finderClass:
+          type: string
+          description: The class that a detector gave the object when it found it. Empty for an object from a count.
+        finderScore:
+          type: number
+          description: The detector's score, or 1 for an object from a count.
+          format: double
+        classEvidence:
+          allOf:
+            - $ref: '#/components/schemas/ClassEvidence'
+          description: Absent unless a classifier has flagged the object.
+      description: The result for one of the objects in an image.
+      required:
+        - number
+        - box
+        - class
+        - score
+        - verdict
+        - values
+        - finderClass
+        - finderScore
+    ObjectRule:
+      type: object
+      properties:
+        of:
+          type: string
+          description: The name of the region that finds the objects.
+        min:
+          type: integer
+          description: The smallest number of objects that passes.
+          format: int32
+        max:
+          type: integer
+          description: The largest number of objects that are checked.
+          format: int32
+        marginPx:
+          type: number
+          description: The margin around each object, in pixels.
+          format: double
+        upright:
+          type: boolean
+          description: True if each object is turned so that its long axis is vertical.
+      description: Says which objects a region stands for, and how they are cut out.
+      required:
+        - of
+        - min
+        - max
+        - marginPx
+        - upright
     Objection:
       type: object
       properties:
@@ -15412,6 +15536,7 @@ components:
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
         - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
         - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
+        - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15433,6 +15558,7 @@ components:
         - OBJECTION_CAUSE_CHANGES_CLASSES
         - OBJECTION_CAUSE_OTHER_PREPROCESSING
         - OBJECTION_CAUSE_MISLABELLED
+        - OBJECTION_CAUSE_TEACHING_WARNING
       type: string
     Optics:
       type: object
@@ -16597,6 +16723,11 @@ components:
           items:
             type: string
           description: The names of the classes into which the recipe's classifiers sort.
+        sort:
+          type: array
+          items:
+            $ref: '#/components/schemas/SortClass'
+          description: The classes of a recipe that sorts the whole image, in the recipe's order.
       description: One recipe at its current revision.
       required:
         - ref
@@ -16621,6 +16752,7 @@ components:
         - number
         - ejectOnly
         - classifierClasses
+        - sort
     RecipeProblem:
       type: object
       properties:
@@ -16840,6 +16972,13 @@ components:
         tool:
           type: string
           description: The name of the tool that checks this region. Empty if the region only includes or excludes an area.
+        demand:
+          type: string
+          description: The only class of a classifier that passes in this region. Empty if the classes' own rules apply.
+        each:
+          allOf:
+            - $ref: '#/components/schemas/ObjectRule'
+          description: Present if the region stands for each object that another region finds. `polygon` is then that of the other region.
       description: An area of the image, given as a polygon. Its coordinates are pixels of the frame. If the recipe aligns frames with a template, they are pixels of the template instead.
       required:
         - name
@@ -16848,6 +16987,20 @@ components:
         - unit
         - polygon
         - tool
+        - demand
+    RegionClasses:
+      type: object
+      properties:
+        region:
+          type: string
+        classes:
+          type: array
+          items:
+            type: string
+      description: A region, and the names of some classes.
+      required:
+        - region
+        - classes
     RegionResult:
       type: object
       properties:
@@ -16899,6 +17052,15 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Why this region could not be judged. Absent if the cause lies in the whole image.
+        objects:
+          type: array
+          items:
+            $ref: '#/components/schemas/ObjectResult'
+          description: The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those of the worst object, and `values` count the objects.
+        classEvidence:
+          allOf:
+            - $ref: '#/components/schemas/ClassEvidence'
+          description: Absent unless a classifier has flagged the region.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -16911,6 +17073,7 @@ components:
         - values
         - edges
         - warning
+        - objects
     RegionSketch:
       type: object
       properties:
@@ -18512,6 +18675,23 @@ components:
         - role
         - points
         - label
+    SortClass:
+      type: object
+      properties:
+        name:
+          type: string
+        number:
+          type: integer
+          description: The number that identifies the class to the model and to a PLC.
+          format: int32
+        pass:
+          type: boolean
+          description: True if the class passes in a region that demands no particular class.
+      description: One class of a taught classifier.
+      required:
+        - name
+        - number
+        - pass
     Source:
       description: |-
         The origin of a verdict.
@@ -19408,15 +19588,15 @@ components:
           description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them.
+          description: standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`.
         size:
           type: integer
-          description: The side of the model's input in px.
+          description: The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
           format: int32
         cycleTime:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
-          description: The time from one part to the next, within which the node chooses grade and size. The default is one second.
+          description: The time from one part to the next. A first version gets the grade fine if that needs at most half of this time. The default is one second.
           example: 1.5s
         reviewShare:
           type: number
@@ -19450,7 +19630,10 @@ components:
           description: 'Also teach from the operators'' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case.'
         acceptOutliers:
           type: boolean
-          description: Save the draft although the response has `outliers`.
+          description: Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a `job` is repeated to accept its outliers, the same model is stored again as the next version.
+        acceptEscapes:
+          type: boolean
+          description: Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
       description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
@@ -19479,7 +19662,7 @@ components:
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run. For a classifier, it has only the speed and `fallback`.
+          description: Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
           nullable: true
         notes:
           type: array
@@ -19525,41 +19708,6 @@ components:
         - rejectNotes
         - hiddenShare
         - outliers
-    TeachingCandidate:
-      type: object
-      properties:
-        grade:
-          type: string
-        width:
-          type: integer
-          description: The size of the model's input, in px.
-          format: int32
-        height:
-          type: integer
-          format: int32
-        partTime:
-          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
-          type: string
-          description: The time needed for all views and regions of one part.
-          example: 1.5s
-        tooSlow:
-          type: boolean
-          description: True if this model was not trained, because inspection would take more than half of the cycle time.
-        auroc:
-          type: number
-          description: The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-          format: double
-        chosen:
-          type: boolean
-      description: A combination of model type (grade) and input size that was considered for a new model.
-      required:
-        - grade
-        - width
-        - height
-        - partTime
-        - tooSlow
-        - auroc
-        - chosen
     TeachingComparison:
       type: object
       properties:
@@ -19581,7 +19729,7 @@ components:
           type: array
           items:
             type: string
-          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects.
+          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes.
         lost:
           type: array
           items:
@@ -19637,11 +19785,16 @@ components:
           type: integer
           description: The number of defects that are marked with a box in the training images.
           format: int32
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that were tried, in order.
+        grade:
+          type: string
+          description: 'The model''s grade: standard or fine.'
+        width:
+          type: integer
+          description: The size of the model's input, in px.
+          format: int32
+        height:
+          type: integer
+          format: int32
         partsPerSecond:
           type: number
           description: The model's throughput on one core of this node, excluding decoding and locating.
@@ -19649,6 +19802,11 @@ components:
         fallback:
           type: string
           description: 'Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty.'
+        fineCycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+          example: 1.5s
         budget:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
@@ -19708,7 +19866,9 @@ components:
         - goodParts
         - falseCalls
         - boxes
-        - candidates
+        - grade
+        - width
+        - height
         - partsPerSecond
         - fallback
         - budget
@@ -19895,6 +20055,11 @@ components:
           items:
             $ref: '#/components/schemas/ClassLabel'
           description: The classes that an engineer has given to the image's regions.
+        proposedClasses:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassLabel'
+          description: The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems.
       required:
         - id
         - kind
@@ -19914,6 +20079,7 @@ components:
         - at
         - use
         - classes
+        - proposedClasses
     TestKind:
       description: |-
         Why an image is in a test set.
@@ -20219,6 +20385,11 @@ components:
           items:
             type: string
           description: The names of all numbers that the tool can measure. A recipe can send any of them to a PLC.
+        sort:
+          type: array
+          items:
+            $ref: '#/components/schemas/SortClass'
+          description: The classes of a taught classifier, in the recipe's order. Empty for any other tool.
       description: One of a recipe's checks, such as a model or a code reader. It is applied to every region that names it.
       required:
         - modelSelector
@@ -20230,6 +20401,7 @@ components:
         - faults
         - namedValues
         - numberNames
+        - sort
     ToolValue:
       type: object
       properties:

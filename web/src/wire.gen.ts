@@ -439,7 +439,7 @@ export interface paths {
         };
         /**
          * Get taught image view
-         * @description Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input.
+         * @description Returns an image of a good part, for comparison with a result. The image is one on which the result's model was trained, and has the size of that model's input. For a classifier, it is an example of one class.
          */
         get: operations["getTaughtImageView"];
         put?: never;
@@ -4564,6 +4564,13 @@ export interface components {
             /** @description The result's current state. Someone may have decided it since it was listed. */
             result: components["schemas"]["Result"];
         };
+        /** @description What helps an operator to give a class to a region that a classifier has flagged. */
+        ClassEvidence: {
+            /** @description The numbers of up to three of the recipe's classes, the likeliest first. */
+            likeliest: number[];
+            /** @description Why the answer is unsure, or empty if it is clear. It is "close" if two classes have similar scores, and "unlisted" if the recipe lacks the model's answer. "missing", "unfamiliar", "colour" and "exposure" say how the image differs from the examples of the likeliest class. */
+            unsure: string;
+        };
         /** @description One region of an image from which a classifier was taught. */
         ClassExample: {
             /** @description The id of the image in the collection. */
@@ -4606,6 +4613,14 @@ export interface components {
             examples: components["schemas"]["ClassExample"][];
             /** @description The pairs of classes that the model cannot tell apart reliably. */
             confused: components["schemas"]["ClassPair"][];
+            /** @description The pairs of classes whose backgrounds differ, so that the border of the region alone tells them apart. The model may then judge the background instead of the part, however good the answers in `examples` are. */
+            backgroundDiffers: components["schemas"]["ClassPair"][];
+            /** @description How many different parts each class was taught from, in the order of `classes`. Images that have the same serial, or that are near duplicates, count as one part. */
+            parts: number[];
+            /** @description The regions that have no example of a class that must fail there. The model may have learned to recognise such a region by its surroundings. */
+            unseen: components["schemas"]["RegionClasses"][];
+            /** @description True if no class fails everywhere, so that none can stand for an image without a part. */
+            allClassesPass: boolean;
         };
         /** @description Thresholds and severity for one class of a model. */
         ClassRule: {
@@ -5052,6 +5067,11 @@ export interface components {
             value?: components["schemas"]["ToolValue"];
             /** @description The region's row and column, if the region is part of a grid. */
             cell?: components["schemas"]["Cell"];
+            /**
+             * Format: int32
+             * @description The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+             */
+            object: number;
         };
         DefectChange: {
             before: components["schemas"]["DefectSample"] | null;
@@ -5185,6 +5205,11 @@ export interface components {
             revision: string;
             /** @description Set if the operator decided many frames at once, and identifies that bulk decision. Such a decision sets the verdict, but is not used for training. */
             bulkId: string;
+            /**
+             * Format: int32
+             * @description The number of the class that the operator gave to a classifier's region, or 0. `class` contains that class's name.
+             */
+            classNumber: number;
         };
         /**
          * @description What an operator decided, and about what.
@@ -5702,11 +5727,9 @@ export interface components {
             pending: boolean;
         };
         GetTeachingProgressResponse: {
-            /** @description The model types and input sizes that have been tried so far. */
-            candidates: components["schemas"]["TeachingCandidate"][];
             /**
              * Format: int32
-             * @description The number of completed steps for the current candidate.
+             * @description The number of completed steps.
              */
             done: number;
             /** Format: int32 */
@@ -6804,7 +6827,7 @@ export interface components {
         NewDisposition: {
             /** @description Required idempotency key of up to 256 bytes, such as a random UUID. */
             id: string;
-            /** @description Required. */
+            /** @description Required, unless class_number is set. */
             kind: components["schemas"]["DispositionKind"];
             /**
              * Format: int32
@@ -6830,6 +6853,11 @@ export interface components {
              * @example 17
              */
             revision?: string;
+            /**
+             * Format: int32
+             * @description Gives this class to the region in which a classifier has called the defect. The class's rule then decides the defect: the node records FALSE_CALL if the class passes in the region, and REAL if it does not. No other defect changes. `kind` and `class` may be left out, and the call returns INVALID_ARGUMENT if they contradict the recipe. To say that the region shows none of the classes, send REAL with the class "no_class" and without a number.
+             */
+            classNumber?: number;
         };
         /** @description Says what the model of a new product sees. All positions are in px of the images. */
         NewProduct: {
@@ -6881,6 +6909,58 @@ export interface components {
              */
             number?: number;
         };
+        /** @description The result for one of the objects in an image. */
+        ObjectResult: {
+            /**
+             * Format: int32
+             * @description The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+             */
+            number: number;
+            /** @description The object's bounding box, in pixels of the frame. */
+            box: components["schemas"]["Box"] | null;
+            /** @description A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`. */
+            class: string;
+            /**
+             * Format: double
+             * @description The highest defect score on the object, as in RegionResult.
+             */
+            score: number;
+            /** @description The verdict for this object alone. */
+            verdict: components["schemas"]["Verdict"];
+            /** @description A taught classifier's values for this object. */
+            values: components["schemas"]["ToolValue"][];
+            /** @description The class that a detector gave the object when it found it. Empty for an object from a count. */
+            finderClass: string;
+            /**
+             * Format: double
+             * @description The detector's score, or 1 for an object from a count.
+             */
+            finderScore: number;
+            /** @description Absent unless a classifier has flagged the object. */
+            classEvidence?: components["schemas"]["ClassEvidence"];
+        };
+        /** @description Says which objects a region stands for, and how they are cut out. */
+        ObjectRule: {
+            /** @description The name of the region that finds the objects. */
+            of: string;
+            /**
+             * Format: int32
+             * @description The smallest number of objects that passes.
+             */
+            min: number;
+            /**
+             * Format: int32
+             * @description The largest number of objects that are checked.
+             */
+            max: number;
+            /**
+             * Format: double
+             * @description The margin around each object, in pixels.
+             */
+            marginPx: number;
+            /** @description True if each object is turned so that its long axis is vertical. */
+            upright: boolean;
+        };
         /** @description One reason why a proposed change may not go into production. */
         Objection: {
             recipe: string;
@@ -6924,9 +7004,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
          *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
          *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
+         *     - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -7582,6 +7663,8 @@ export interface components {
             ejectOnly: boolean;
             /** @description The names of the classes into which the recipe's classifiers sort. */
             classifierClasses: string[];
+            /** @description The classes of a recipe that sorts the whole image, in the recipe's order. */
+            sort: components["schemas"]["SortClass"][];
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {
@@ -7728,6 +7811,15 @@ export interface components {
             polygon: components["schemas"]["Point"][];
             /** @description The name of the tool that checks this region. Empty if the region only includes or excludes an area. */
             tool: string;
+            /** @description The only class of a classifier that passes in this region. Empty if the classes' own rules apply. */
+            demand: string;
+            /** @description Present if the region stands for each object that another region finds. `polygon` is then that of the other region. */
+            each?: components["schemas"]["ObjectRule"];
+        };
+        /** @description A region, and the names of some classes. */
+        RegionClasses: {
+            region: string;
+            classes: string[];
         };
         /** @description What a tool found in one of its regions. */
         RegionResult: {
@@ -7756,6 +7848,10 @@ export interface components {
             cell?: components["schemas"]["Cell"];
             /** @description Why this region could not be judged. Absent if the cause lies in the whole image. */
             cause?: components["schemas"]["Problem"];
+            /** @description The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those of the worst object, and `values` count the objects. */
+            objects: components["schemas"]["ObjectResult"][];
+            /** @description Absent unless a classifier has flagged the region. */
+            classEvidence?: components["schemas"]["ClassEvidence"];
         };
         /** @description Shows the recipe's author what a tool found in one region of a test image. */
         RegionSketch: {
@@ -8660,6 +8756,17 @@ export interface components {
             points: components["schemas"]["Point"][];
             label: string;
         };
+        /** @description One class of a taught classifier. */
+        SortClass: {
+            name: string;
+            /**
+             * Format: int32
+             * @description The number that identifies the class to the model and to a PLC.
+             */
+            number: number;
+            /** @description True if the class passes in a region that demands no particular class. */
+            pass: boolean;
+        };
         /**
          * @description The origin of a verdict.
          *
@@ -9171,15 +9278,15 @@ export interface components {
             newProduct?: components["schemas"]["NewProduct"];
             /** @description The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing. */
             tool?: string;
-            /** @description standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them. */
+            /** @description standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`. */
             grade?: string;
             /**
              * Format: int32
-             * @description The side of the model's input in px.
+             * @description The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
              */
             size?: number;
             /**
-             * @description The time from one part to the next, within which the node chooses grade and size. The default is one second.
+             * @description The time from one part to the next. A first version gets the grade fine if that needs at most half of this time. The default is one second.
              * @example 1.5s
              */
             cycleTime?: string;
@@ -9204,8 +9311,10 @@ export interface components {
             by?: string;
             /** @description Also teach from the operators' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case. */
             decisions?: boolean;
-            /** @description Save the draft although the response has `outliers`. */
+            /** @description Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a `job` is repeated to accept its outliers, the same model is stored again as the next version. */
             acceptOutliers?: boolean;
+            /** @description Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version. */
+            acceptEscapes?: boolean;
         };
         TeachCollectionResponse: {
             /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
@@ -9218,7 +9327,7 @@ export interface components {
             items: string[];
             /** @description The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier. */
             images: components["schemas"]["ScreenedImage"][];
-            /** @description Absent after a dry run. For a classifier, it has only the speed and `fallback`. */
+            /** @description Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
             /** @description What a person should know, such as the images that were left out. */
             notes: string[];
@@ -9238,30 +9347,6 @@ export interface components {
             /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
             outliers: string[];
         };
-        /** @description A combination of model type (grade) and input size that was considered for a new model. */
-        TeachingCandidate: {
-            grade: string;
-            /**
-             * Format: int32
-             * @description The size of the model's input, in px.
-             */
-            width: number;
-            /** Format: int32 */
-            height: number;
-            /**
-             * @description The time needed for all views and regions of one part.
-             * @example 1.5s
-             */
-            partTime: string;
-            /** @description True if this model was not trained, because inspection would take more than half of the cycle time. */
-            tooSlow: boolean;
-            /**
-             * Format: double
-             * @description The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-             */
-            auroc: number;
-            chosen: boolean;
-        };
         /** @description Compares a newly taught version, the candidate, with the active version of its model. */
         TeachingComparison: {
             activeVersion: string;
@@ -9277,7 +9362,7 @@ export interface components {
             newBad: number;
             active: components["schemas"]["VersionScore"];
             candidate: components["schemas"]["VersionScore"];
-            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects. */
+            /** @description The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes. */
             missedHeldOut: string[];
             /** @description The ids of the bad images that the active version finds and the candidate passes, because a threshold that finds them would flag too many good parts. The gate objects to such a draft. */
             lost: string[];
@@ -9326,8 +9411,15 @@ export interface components {
              * @description The number of defects that are marked with a box in the training images.
              */
             boxes: number;
-            /** @description The model types and input sizes that were tried, in order. */
-            candidates: components["schemas"]["TeachingCandidate"][];
+            /** @description The model's grade: standard or fine. */
+            grade: string;
+            /**
+             * Format: int32
+             * @description The size of the model's input, in px.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
             /**
              * Format: double
              * @description The model's throughput on one core of this node, excluding decoding and locating.
@@ -9335,6 +9427,11 @@ export interface components {
             partsPerSecond: number;
             /** @description Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty. */
             fallback: string;
+            /**
+             * @description The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+             * @example 1.5s
+             */
+            fineCycleTime?: string;
             /**
              * @description The suggested time limit for inspecting a frame, given the model's speed and the cycle time.
              * @example 1.5s
@@ -9472,6 +9569,8 @@ export interface components {
             use: components["schemas"]["ImageUse"];
             /** @description The classes that an engineer has given to the image's regions. */
             classes: components["schemas"]["ClassLabel"][];
+            /** @description The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems. */
+            proposedClasses: components["schemas"]["ClassLabel"][];
         };
         /**
          * @description Why an image is in a test set.
@@ -9653,6 +9752,8 @@ export interface components {
             namedValues: string[];
             /** @description The names of all numbers that the tool can measure. A recipe can send any of them to a PLC. */
             numberNames: string[];
+            /** @description The classes of a taught classifier, in the recipe's order. Empty for any other tool. */
+            sort: components["schemas"]["SortClass"][];
         };
         /** @description A value that a tool measured or read. It is either a number with a unit and limits, or a text. A number outside its limits is also reported as a defect, with the class below_limit or above_limit. */
         ToolValue: {
@@ -10166,6 +10267,7 @@ export type CheckUserResponse = components['schemas']['CheckUserResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
+export type ClassEvidence = components['schemas']['ClassEvidence'];
 export type ClassExample = components['schemas']['ClassExample'];
 export type ClassLabel = components['schemas']['ClassLabel'];
 export type ClassPair = components['schemas']['ClassPair'];
@@ -10361,6 +10463,8 @@ export type NewProduct = components['schemas']['NewProduct'];
 export type NodeActivity = components['schemas']['NodeActivity'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type ObjectClass = components['schemas']['ObjectClass'];
+export type ObjectResult = components['schemas']['ObjectResult'];
+export type ObjectRule = components['schemas']['ObjectRule'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Optics = components['schemas']['Optics'];
@@ -10413,6 +10517,7 @@ export type RedeliverRequest = components['schemas']['RedeliverRequest'];
 export type RedeliverResponse = components['schemas']['RedeliverResponse'];
 export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
+export type RegionClasses = components['schemas']['RegionClasses'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type RegionSketch = components['schemas']['RegionSketch'];
 export type Release = components['schemas']['Release'];
@@ -10495,6 +10600,7 @@ export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
 export type Simulated = components['schemas']['Simulated'];
 export type SketchMark = components['schemas']['SketchMark'];
+export type SortClass = components['schemas']['SortClass'];
 export type Source = components['schemas']['Source'];
 export type SourceCounts = components['schemas']['SourceCounts'];
 export type StandingFinding = components['schemas']['StandingFinding'];
@@ -10523,7 +10629,6 @@ export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];
-export type TeachingCandidate = components['schemas']['TeachingCandidate'];
 export type TeachingComparison = components['schemas']['TeachingComparison'];
 export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
@@ -11680,7 +11785,7 @@ export interface operations {
             path: {
                 /** @description The result id: 32 hexadecimal digits. */
                 id: string;
-                /** @description The training image's key, as returned by GET /v1/results/{id}/taught. */
+                /** @description The training image's key, as returned by GET /v1/results/{id}/taught. The key class-NUMBER-TOOL selects an example of a classifier's class. Leave TOOL empty if the recipe has no tools, as in "class-2-". */
                 key: string;
             };
             cookie?: never;

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,32 @@ func TestCommandTeachesADraftAndThenTeachesAgainFromTheCollection(t *testing.T) 
 		"Before teaching",
 		"After teaching",
 	)
+}
+
+func TestDraftsOfOtherSizesAreComparedAndTeachingAgainKeepsTheSize(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	// The box makes the model's area a region, whose size would otherwise decide the model's input.
+	l.Teach("--name=cover", "--size=128", "--box=0,0,256,256", writeCovers(t.TempDir(), "good", 0, 4, parts.Good))
+	reserved := t.TempDir()
+	writeCovers(reserved, "good", 10, 2, parts.Good)
+	writeCovers(reserved, "defect", 20, 1, parts.MissingPlate)
+	l.MustAssay("testsets", "add", "cover", reserved, "--use", "testing")
+
+	teachAgain := func(side int, flags ...string) (draftID string) {
+		t.Helper()
+		out := l.MustAssay(append([]string{"teach", "--name=cover"}, flags...)...)
+		testutil.WantText(t, out, fmt.Sprintf("has grade standard, and sees images at %[1]d x %[1]d px", side))
+		return regexp.MustCompile(`Draft (\w+) is saved`).FindStringSubmatch(out)[1]
+	}
+	small := teachAgain(128, "--cycle-time=1m")
+	large := teachAgain(160, "--draft", teachAgain(160, "--size=160"))
+	for _, id := range []string{small, large} {
+		out := l.MustAssay("collection", "cover", "--draft", id)
+		if !regexp.MustCompile(`test images +\d of 2 +\d of 1`).MatchString(out) {
+			t.Errorf("draft %s: got %q, want the counts on the three test images", id, out)
+		}
+	}
 }
 
 func TestCommandNamesOutliersAndRepeatedParts(t *testing.T) {
