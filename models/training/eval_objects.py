@@ -2,8 +2,9 @@
 """Compare a node that checks each object with the same steps in Python (`make eval SUITE=objects`).
 
 YOLOX-nano finds the objects, and a second ONNX model looks at each crop. The Python side is that of
-inference/testdata/reference/reference.py, which shares no code with the node. The exit status is 1 if the objects differ,
-or if a score differs by more than 0.02. benchmarks/models.md has the results. Needs numpy, Pillow and onnxruntime.
+inference/testdata/reference/reference.py, which shares no code with the node. The exit status is 1 if the objects
+differ, or if a score differs by more than 0.02. benchmarks/models.md has the results.
+Needs numpy, Pillow and onnxruntime.
 """
 
 import argparse
@@ -15,12 +16,11 @@ import pathlib
 import shutil
 import sys
 import tempfile
-import urllib.request
 
 import numpy as np
 import onnxruntime
 from PIL import Image, ImageOps
-from taught_node import ASSAYD, ROOT, ChildNode
+from taught_node import BIN, ROOT, node, run
 
 REFERENCE = ROOT / "inference/testdata/reference"
 GRAPHS = {
@@ -86,18 +86,16 @@ def in_python(sessions, second, scene):
     return objects
 
 
-def through_node(node, second, scene):
+def through_node(client, second, scene):
     """Returns the same as in_python."""
-    base = f"http://{node.http}/v1"
-    with urllib.request.urlopen(f"{base}/inspect?recipe={second}", png(scene).read()) as response:
-        result_id = json.load(response)["result_id"]
-    with urllib.request.urlopen(f"{base}/results/{result_id}") as response:
-        judgement = json.load(response)["result"]["judgements"][0]
+    with client.opener.open(f"http://{client.http}/v1/inspect?recipe={second}", png(scene).read()) as response:
+        result_id = json.load(response)["resultId"]
+    judgement = client.call(f"results/{result_id}")["result"]["judgements"][0]
     (region,) = (region for region in judgement["regions"] if region["name"] == "thing")
     return [
         {
-            "class": found["finder_class"],
-            "score": found["finder_score"],
+            "class": found["finderClass"],
+            "score": found["finderScore"],
             "box": [found["box"][key] for key in ("x1", "y1", "x2", "y2")],
             "second": found["score"],
         }
@@ -110,7 +108,7 @@ def corner_error(a, b):
 
 
 def compare(second, ours, theirs):
-    """Prints a row of the table, and returns whether it meets the bars. Both arguments list the objects of each scene."""
+    """Prints a row of the table, and returns whether it meets the bars. ours and theirs list each scene's objects."""
     pairs = [
         (a, b)
         for node_objects, python_objects in zip(ours, theirs, strict=True)
@@ -144,14 +142,13 @@ def main():
             shutil.copytree(ROOT / "models/examples" / name / "1", home / "models" / name / "1")
             shutil.copy(data / graph, home / "models" / name / "1/model.onnx")
             (home / "recipes" / f"{name}.yaml").write_text(json.dumps(recipe(name)))
-        settings = [f"recipes.dir={home}/recipes", f"models.dir={home}/models"]
-        with ChildNode(ASSAYD, home / "data", home / "node.log", settings) as node:
-            node.wait_until(node.is_ready)
+        with node(home) as client:
+            run(BIN / "assay", "--addr", client.grpc, "status", "--wait=5m")
             print("| second model | node | Python | the same | flagged | corner, px | finder's score | score | bars |")
             met = [
                 compare(
                     second,
-                    [through_node(node, second, image) for image in images],
+                    [through_node(client, second, image) for image in images],
                     [in_python(sessions, second, image) for image in images],
                 )
                 for second in GRAPHS
