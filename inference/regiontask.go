@@ -99,7 +99,7 @@ type regionTask struct {
 	region inspection.Region
 	area   image.Rectangle
 	model  *loadedModel // nil if the tool has no model
-	object *objectCrop // nil if the region has a fixed place
+	object *objectCrop  // nil if the region has a fixed place
 
 	place    inspection.Placement // place records how the crop was fitted into the model's first input.
 	lighting string

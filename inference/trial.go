@@ -25,7 +25,10 @@ func (f *toolFrame) fillTrial(o inspection.Observation, refusals map[string]stri
 	f.trial.Observation = o
 	for _, set := range f.objectSets {
 		crop := &inspection.SavedCrop{Of: set.region}
-		f.trial.Regions = append(f.trial.Regions, inspection.TriedRegion{Crop: crop, Refusal: refusals[set.region.Name]})
+		f.trial.Regions = append(
+			f.trial.Regions,
+			inspection.TriedRegion{Crop: crop, Refusal: refusals[set.region.Name]},
+		)
 	}
 	var shared []byte
 	for _, t := range f.regions {

@@ -98,6 +98,8 @@ type ObjectResult struct {
 	// FinderClass and FinderScore are Object.Class and Object.Score.
 	FinderClass string  `json:"finder_class,omitempty"`
 	FinderScore float64 `json:"finder_score,omitempty"`
+	// ClassEvidence is nil unless a classifier has flagged the object.
+	ClassEvidence *ClassEvidence `json:"class_evidence,omitempty"`
 }
 
 // Finds reports whether a region of the named tool is the finder of another region.
