@@ -18,6 +18,7 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   mask: null,
   polygon: [],
   tool: '',
+  object: 0,
   templateBox: null,
   count: null,
   ...overrides,

@@ -7,7 +7,7 @@ import {
   type DispositionKind,
 } from '../src/state/item.ts'
 import { needsReviewIn } from '../src/state/lists.ts'
-import type { Result } from '../src/wire.gen.ts'
+import type { RegionResult, Result } from '../src/wire.gen.ts'
 import { defect, judgement, recorded, result } from './fixtures.ts'
 
 let nextID = 0
@@ -190,4 +190,28 @@ test('a containment reopens what was judged good, until its defects are decided 
   const undone = itemWith(good, hold, disposition('withdrawn', 0, { withdrawnId: hold.id }))
   expect(undone.defects).toHaveLength(0)
   expect(summarizeDecisions(undone, []).open).toBe(false)
+})
+
+test('the defects of one object are decided together, and apart from those of other objects', () => {
+  const objects = [1, 2].map((number) => ({
+    number,
+    box: { x1: 100 * number, y1: 0, x2: 100 * number + 90, y2: 90 },
+    values: [],
+  }))
+  const wheel = { name: 'wheel', tool: 'surface', model: { name: 'm' }, values: [], objects }
+  const on = (id: number, object: number) =>
+    defect(id, { region: 'wheel', tool: 'surface', object })
+  const regions = [wheel as unknown as RegionResult]
+  const judgements = [judgement([on(1, 2), on(2, 1), on(3, 2)], { regions })]
+  const item = toReviewItem(result('a', 1, 0, { judgements }))
+  const steps = item.defects.map((it) => [it.object, it.box.x1, it.spots.length, it.refs.length])
+  expect(steps).toEqual([
+    [2, 200, 2, 2],
+    [1, 100, 1, 1],
+  ])
+
+  const kinds = (...pending: Disposition[]) =>
+    summarizeDecisions(item, pending).defects.map((it) => it?.kind)
+  expect(kinds(disposition('false_call', 1))).toEqual([undefined, undefined])
+  expect(kinds(disposition('false_call', 1), disposition('real', 3))).toEqual(['real', undefined])
 })

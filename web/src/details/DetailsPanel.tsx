@@ -7,7 +7,7 @@ import {
   formatDuration,
   formatFixed,
   formatModels,
-  regionLabel,
+  placeLabel,
   type Texts,
 } from '../i18n/index.ts'
 import { formatCameraSettings } from '../problems/pageWords.ts'
@@ -134,13 +134,10 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       )}
       <DefinitionList
         rows={[
-          [t.size, defect.hasScore ? formatSize(defect) : ''],
+          [t.size, defect.hasScore && !defect.object ? formatSize(defect) : ''],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
-          [
-            t.check,
-            [regionLabel(t, defect.region) || defect.tool, defect.unit].filter(Boolean).join(', '),
-          ],
+          [t.check, [placeLabel(t, defect) || defect.tool, defect.unit].filter(Boolean).join(', ')],
         ]}
       />
     </div>

@@ -1,4 +1,5 @@
 import { useApp } from '../app/context.ts'
+import { placeLabel } from '../i18n/index.ts'
 import {
   appliesToDefect,
   indexOfDefect,
@@ -8,11 +9,9 @@ import {
 } from '../state/item.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
 
-/** The class of the defect that a disposition is about, if any. */
-function classOf(item: ReviewItem, disposition: Disposition): string | undefined {
-  if (disposition.class || !appliesToDefect(disposition.kind)) return disposition.class
-  return item.defects[indexOfDefect(item, disposition)]?.class
-}
+/** The defect that a disposition is about, if any. */
+const defectOf = (item: ReviewItem, disposition: Disposition) =>
+  appliesToDefect(disposition.kind) ? item.defects[indexOfDefect(item, disposition)] : undefined
 
 /** Recorded dispositions, each with its operator. */
 export function DispositionList({
@@ -29,7 +28,8 @@ export function DispositionList({
       <h2>{t.dispositions}</h2>
       <ul className="record-list">
         {dispositions.map((disposition) => {
-          const className = classOf(item, disposition)
+          const defect = defectOf(item, disposition)
+          const className = disposition.class || defect?.class
           return (
             <li key={disposition.id}>
               <DispositionBadge kind={disposition.kind} />
@@ -38,6 +38,7 @@ export function DispositionList({
                   {disposition.classNumber ? t.givenClass(className) : classLabel(item, className)}
                 </span>
               )}
+              {!!defect?.object && <span>{placeLabel(t, defect)}</span>}
               <span className="muted">{operatorOf(item, disposition)}</span>
               {disposition.bulkId && disposition.kind !== 'contained' && (
                 <span className="muted">{t.inBulk}</span>

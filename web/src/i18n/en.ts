@@ -43,6 +43,8 @@ export const en = (part: string) => ({
     withdrawn: 'Undone',
   },
   thisDefect: 'this defect',
+  thisObject: 'this object',
+  objectOf: (number: number, region: string) => `Object ${number} (${region})`,
   holdPart: `hold the ${part}`,
   note: 'Note',
   undo: 'Undo',

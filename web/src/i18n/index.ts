@@ -46,6 +46,10 @@ export function regionLabel(t: Texts, name: string): string {
   return cell ? t.cell(cell.region, cell.row, cell.column) : name
 }
 
+/** A defect's region, and the number of its object if it has one. */
+export const placeLabel = (t: Texts, { region, object }: { region: string; object: number }) =>
+  object ? t.objectOf(object, region) : regionLabel(t, region)
+
 /** The name of a tool's value in words, such as "Colour difference" for delta_e. */
 export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).replaceAll('_', ' ')
 

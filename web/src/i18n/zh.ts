@@ -40,6 +40,8 @@ export const zh = (part: string): Texts => ({
     withdrawn: '已撤销',
   },
   thisDefect: '仅此缺陷',
+  thisObject: '仅此对象',
+  objectOf: (number: number, region: string) => `对象 ${number}（${region}）`,
   holdPart: `扣留此${part}`,
   note: '备注',
   undo: '撤销',

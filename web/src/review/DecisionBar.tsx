@@ -16,6 +16,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
   const { t, snapshot, canDecide } = useApp()
   const { current, display, unsentCount } = snapshot
   const disabled = !current || !canDecide
+  const subject = current?.defects.at(snapshot.defectIndex)?.object ? t.thisObject : t.thisDefect
   const run = (type: PlainCommand) => (event: MouseEvent) => onCommand({ type }, event.timeStamp)
   return (
     <footer className="decision-bar" data-image={display?.status} data-since={display?.since}>
@@ -23,7 +24,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
         tone="good"
         shortcut="F"
         label={t.decisionKinds.false_call}
-        hint={t.thisDefect}
+        hint={subject}
         disabled={disabled}
         onClick={run('false_call')}
       />
@@ -31,7 +32,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
         tone="bad"
         shortcut="D"
         label={t.decisionKinds.real}
-        hint={t.thisDefect}
+        hint={subject}
         disabled={disabled}
         onClick={run('real')}
       />

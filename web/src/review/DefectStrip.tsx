@@ -1,11 +1,12 @@
 import { useApp } from '../app/context.ts'
 import { causeLabel, causeOf } from '../details/explanation.ts'
+import { placeLabel } from '../i18n/index.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 
-/** The called defects of an item, as a row of thumbnails. */
+/** The called defects and the flagged objects of an item, as a row of thumbnails. */
 export function DefectStrip({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
   const { t } = useApp()
   if (item.defects.length === 0) {
@@ -55,7 +56,11 @@ function DefectCard({
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>
-        {defect.tool && <span className="defect-class muted">{defect.region}</span>}
+        {defect.tool && (
+          <span className="defect-class muted">
+            {defect.object ? placeLabel(t, defect) : defect.region}
+          </span>
+        )}
         <span className="defect-status">
           {disposition ? (
             <DispositionBadge kind={disposition.kind} />

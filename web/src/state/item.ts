@@ -28,8 +28,9 @@ export interface Disposition extends DefectRef {
   bulkId?: string
 }
 
+/** What one decision concerns. That is a called defect, or a flagged object with all of its called defects. */
 export interface CalledDefect {
-  /** More than one if a late or second judgement found the same defect again. */
+  /** More than one if an object has several defects, or if a late or second judgement found the same defect again. */
   refs: DefectRef[]
   class: string
   code: string
@@ -40,6 +41,10 @@ export interface CalledDefect {
   value?: wire.ToolValue
   /** What its tool has measured or read in its region. */
   values: wire.ToolValue[]
+  /** The number of the object that was flagged, or 0. `box` is then the object's, and the class is its worst defect's. */
+  object: number
+  /** Where an object's defects are. A defect that covers the whole object is left out. */
+  spots: wire.Box[]
   box: wire.Box
   mask?: wire.Mask
   /** The corners of a rotated box. Empty for an upright one. */
@@ -98,6 +103,8 @@ export interface Decisions {
 
 /** Boxes from two judgements are one defect above this intersection over union. */
 const sameDefectIoU = 0.5
+/** A defect covers its whole object above this intersection over union. */
+const wholeObjectIoU = 0.9
 
 export function parseVerdict(name: string): Verdict {
   const verdict = name.replace('VERDICT_', '')
@@ -158,18 +165,36 @@ function hasSameSlant(a: wire.Point[], b: wire.Point[], box: wire.Box): boolean 
   return b.length === 0 || a.every((p) => b.some((q) => isNear(p, q)))
 }
 
+/** The called defects of a judgement. Those of one object form one group, which starts with the worst of them. */
+function groupByObject({ defects }: wire.Judgement): wire.Defect[][] {
+  const groups = new Map<string, wire.Defect[]>()
+  for (const [i, defect] of defects.entries()) {
+    if (!defect.called || !defect.box) continue
+    const key = defect.object ? `${defect.object} ${defect.region}` : `${i}`
+    groups.set(key, [...(groups.get(key) ?? []), defect])
+  }
+  const fails = (it: wire.Defect) => Number(it.verdict === 'VERDICT_FAIL')
+  return [...groups.values()].map((group) => group.toSorted((a, b) => fails(b) - fails(a)))
+}
+
+/** The region that a defect belongs to, and its object there, if it has one. */
+function placeOf(defect: wire.Defect, { regions }: wire.Judgement) {
+  // A recipe that sorts the whole image has one region, which its defects do not name.
+  const region = regions.find((it) => (defect.tool ? it.name === defect.region : !it.tool))
+  return { region, object: region?.objects.find((it) => it.number === defect.object) }
+}
+
 /** Matches the called defects of all judgements greedily, by class and intersection over union. */
 function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledDefect[] {
   const merged: CalledDefect[] = []
   for (const [index, judgement] of result.judgements.entries()) {
-    for (const defect of judgement.defects) {
-      const { box } = defect
-      if (!defect.called || !box) continue
-
-      const ref = { judgement: index, defectId: defect.id }
+    for (const defects of groupByObject(judgement)) {
+      const [defect] = defects
+      const found = toCalledDefect(defects, judgement, index)
+      const { box, refs } = found
       // Once a containment is undone, only the defects that somebody decided remain of it.
       const cites = (d: Disposition) =>
-        d.kind === 'contained' ? d.judgement === index : isSameDefect(d, ref)
+        d.kind === 'contained' ? d.judgement === index : refs.some((r) => isSameDefect(d, r))
       if (!counts(judgement) && !active.some(cites)) continue
 
       const match = merged.find(
@@ -179,13 +204,14 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
           isSameCharacteristic(other, defect) &&
           other.refs.every((r) => r.judgement !== index) &&
           intersectionOverUnion(other.box, box) > sameDefectIoU &&
-          hasSameSlant(other.polygon, defect.polygon, box),
+          hasSameSlant(other.polygon, found.polygon, box),
       )
       if (!match) {
-        merged.push(toCalledDefect(defect, judgement, box, ref))
+        merged.push(found)
         continue
       }
-      match.refs.push(ref)
+      match.refs.push(...refs)
+      match.spots.push(...found.spots)
       if (defect.score > match.score) {
         match.score = defect.score
         match.verdict = parseVerdict(defect.verdict)
@@ -199,28 +225,34 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
 /** One decision must not clear a region, a value or a number that the operator was not shown. */
 const isSameCharacteristic = (a: CalledDefect, b: wire.Defect) =>
   (!a.tool || a.region === b.region) &&
+  !a.object === !b.object &&
   a.count?.class === b.count?.class &&
   a.value?.name === b.value?.name &&
   a.value?.number === b.value?.number
 
 function toCalledDefect(
-  defect: wire.Defect,
+  defects: wire.Defect[],
   judgement: wire.Judgement,
-  box: wire.Box,
-  ref: DefectRef,
+  index: number,
 ): CalledDefect {
+  const [defect] = defects
+  const { object } = placeOf(defect, judgement)
+  const box = (object?.box ?? defect.box)!
+  const isSpot = (it: wire.Box) => !!object && intersectionOverUnion(it, box) < wholeObjectIoU
   return {
-    refs: [ref],
+    refs: defects.map(({ id }) => ({ judgement: index, defectId: id })),
     class: defect.class,
     code: defect.code,
     severity: defect.severity,
     score: defect.score,
     hasScore: hasScore(defect, judgement),
     value: defect.value ?? undefined,
-    values: judgement.regions.find((it) => it.name === defect.region)?.values ?? [],
+    values: (object ?? judgement.regions.find((it) => it.name === defect.region))?.values ?? [],
+    object: object?.number ?? 0,
+    spots: defects.flatMap((it) => it.box ?? []).filter(isSpot),
     box,
     mask: defect.mask ?? undefined,
-    polygon: defect.polygon,
+    polygon: object ? [] : defect.polygon,
     boxMm: defect.boxMm ?? undefined,
     templateBox: defect.templateBox ?? undefined,
     region: defect.region,
@@ -242,15 +274,18 @@ const isClass = ({ name }: wire.ToolValue) => name === 'class'
 
 /** Mirrors inspection.Judgement.ClassifiedRegion. Assay 0.4.0 recorded no evidence, so it is then empty. */
 function classEvidenceOf(defect: wire.Defect, judgement: wire.Judgement) {
-  const region = judgement.regions.find((it) => !defect.tool || it.name === defect.region)
-  const answer = region?.values.find(isClass)?.text
+  const { region, object } = placeOf(defect, judgement)
+  const sorted = object ?? region
+  const answer = sorted?.values.find(isClass)?.text
   if (!answer || (defect.class !== answer && defect.class !== 'wrong_class')) return
-  return region?.classEvidence ?? { likeliest: [], unsure: '' }
+  return sorted?.classEvidence ?? { likeliest: [], unsure: '' }
 }
 
 /** Only a model gives a score. A wrong count has none, and neither has a sorted region or a tool without a model. */
 export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
   !defect.count &&
+  !defect.value &&
+  defect.class !== 'object_at_border' &&
   !classEvidenceOf(defect, judgement) &&
   !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
 
@@ -336,7 +371,8 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
     const perRef = defect.refs.map((ref) =>
       active.findLast((d) => appliesToDefect(d.kind) && isSameDefect(d, ref)),
     )
-    return perRef.includes(undefined) ? undefined : perRef[0]
+    if (perRef.includes(undefined)) return
+    return perRef.find((d) => d?.kind === 'real') ?? perRef[0]
   })
 
   // Until the node has recorded every disposition, its verdict is predicted from them.

@@ -1,6 +1,7 @@
 import { useApp } from '../app/context.ts'
 import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
 import { FoundEdges } from './FoundEdges.tsx'
+import { imageToPane } from './geometry.ts'
 import { identity, poseOf, toFrame } from './pose.ts'
 import type { Viewport } from './useViewport.ts'
 
@@ -22,6 +23,12 @@ export function RegionOverlay({ item, viewport }: { item: ReviewItem; viewport: 
         return `${left},${top}`
       })
       .join(' ')
+  // The flagged objects are drawn as defects. An object without any outline was not found, and so was not checked.
+  const passedObjects = checked
+    .flatMap(({ objects }) => objects)
+    .flatMap(({ box, verdict }) =>
+      box && verdict === 'VERDICT_PASS' ? imageToPane(transform, box, paneSize) : [],
+    )
   return (
     <svg className="overlay" aria-hidden="true">
       {checked.map(({ name, verdict }) => (
@@ -32,6 +39,12 @@ export function RegionOverlay({ item, viewport }: { item: ReviewItem; viewport: 
             className={`region verdict-${parseVerdict(verdict)}`}
             data-region={name}
           />
+        </g>
+      ))}
+      {passedObjects.map((rect, i) => (
+        <g key={i} data-testid="passed-object">
+          <rect {...rect} className="halo" />
+          <rect {...rect} className="region verdict-PASS" />
         </g>
       ))}
       <FoundEdges regions={checked} viewport={viewport} />

@@ -51,6 +51,10 @@ export function DefectOverlay({ item, defectIndex, viewport, showAll }: DefectOv
           markers.map(({ defect, index }) => (
             <DefectMask key={index} defect={defect} viewport={viewport} />
           ))}
+        {showAll &&
+          markers.map(({ defect, index }) => (
+            <ObjectSpots key={index} defect={defect} viewport={viewport} />
+          ))}
         {markers.map((marker) => (
           <DefectOutline key={marker.index} marker={marker} />
         ))}
@@ -79,6 +83,18 @@ function DefectMask({
       transform={`translate(${x} ${y}) scale(${transform.zoom})`}
     />
   )
+}
+
+/** All defects of a flagged object, because one decision concerns them all. */
+function ObjectSpots({ defect, viewport }: { defect: CalledDefect; viewport: Viewport }) {
+  return defect.spots
+    .map((box) => imageToPane(viewport.transform, box, viewport.paneSize, outlineMargin))
+    .map((rect, i) => (
+      <g key={i} data-testid="spot">
+        <rect {...rect} rx="3" className="halo" />
+        <rect {...rect} rx="3" className={`box verdict-${defect.verdict}`} />
+      </g>
+    ))
 }
 
 function DefectOutline({ marker: { defect, isSelected, rect, polygon } }: { marker: Marker }) {
