@@ -2,6 +2,7 @@ package recipe_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -27,5 +28,33 @@ func TestSetLimitKeepsTheLayout(t *testing.T) {
 	shared := "image: {min_mean: &low 40, min_contrast: *low}\n" + withoutShare
 	if _, err := recipe.SetLimit([]byte(shared), "image.min_mean", 12.5); !errors.Is(err, recipe.ErrLayout) {
 		t.Errorf("with an alias that would widen a second limit: got %v, want ErrLayout", err)
+	}
+}
+
+func TestSetObjectKeyChangesOnlyTheNamedRegion(t *testing.T) {
+	const text = `name: nuts
+tools:
+  find: {model: finder, classes: {"*": {ignore: true}}}
+  look: {model: nuts, classes: {"*": {review_at: 0.5}}}
+regions:
+  - {name: belt, tool: find, box: [0, 0, 640, 480]}
+  - {name: first, tool: look, each: {of: belt, max: 9, size_px: [64, 64]}} # stays
+  - name: second
+    tool: look
+    each:
+      of: belt
+      max: 9
+image: {size: [640, 480]}
+`
+	for region, want := range map[string]string{
+		"first":  strings.Replace(text, "[64, 64]", "[120, 80]", 1),
+		"second": strings.Replace(text, "      of: belt", "      size_px: [120, 80]\n      of: belt", 1),
+		"belt":   "",
+		"absent": "",
+	} {
+		got, err := recipe.SetObjectKey([]byte(text), region, "size_px", 120, 80)
+		if string(got) != want || (err != nil) != (want == "") {
+			t.Errorf("%s: got %v and\n%s", region, err, got)
+		}
 	}
 }

@@ -37,6 +37,12 @@ choice_classes() { # Accuracy and speed of taught classifiers (ARGS="--sets jobs
   evaluate eval_classes.py "${arguments[@]}"
 }
 
+choice_loose() { # Models that are taught from each object of an image, on real wheels and rods (ARGS="--sets rods")
+  make -s build
+  scripts/fine.sh build/eval-taught
+  evaluate eval_loose.py "${arguments[@]}"
+}
+
 choice_locate() { # Accuracy and time of locating, and taught parts at any angle (ARGS="--sets toys")
   make -s build
   go_acceptance -run '^TestLocateBars$' ./inference/locate
