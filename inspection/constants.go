@@ -154,6 +154,10 @@ func (j *Judgement) Withhold(tools []string, why string) {
 		if slices.Contains(tools, g.Tool) {
 			j.Regions[i].Verdict = Undetermined
 			j.Regions[i].Score = 0
+			j.Regions[i].Objects = slices.Clone(g.Objects)
+			for k := range g.Objects {
+				j.Regions[i].Objects[k].Verdict = Undetermined
+			}
 		}
 	}
 	j.Defects = slices.DeleteFunc(slices.Clone(j.Defects), func(d Defect) bool {

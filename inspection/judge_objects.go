@@ -65,6 +65,8 @@ func (c *evaluation) evaluateObject(o Object, seen Observation) (counted []Defec
 		d := one.regionDefect(ClassObjectAtBorder)
 		d.Verdict = Review
 		one.call(d, "it reaches the border, so it cannot be checked")
+	case seen.NotLocated != nil:
+		one.refuseByLocator(CauseNotLocated, seen.NotLocated)
 	case !seen.Completed:
 		one.refuse(ReasonModelOutput, "tool %s did not finish", c.region.Tool)
 	default:
@@ -125,6 +127,18 @@ func (c *evaluation) objectValues(ignored int) (values []Value) {
 		values[0].Min = new(float64(least))
 	}
 	return values
+}
+
+// withoutObjects removes the finder's detections that c lists as objects from the detections that are kept as evidence.
+// They would otherwise crowd out the weak defects, which are needed to choose a threshold.
+func (c *evaluation) withoutObjects(kept []Defect) []Defect {
+	if len(c.objects) == 0 {
+		return kept
+	}
+	return slices.DeleteFunc(kept, func(d Defect) bool {
+		isSame := func(o ObjectResult) bool { return o.Box == d.Box && o.FinderClass == d.Class }
+		return d.Region == c.region.Each.Of && slices.ContainsFunc(c.objects, isSame)
+	})
 }
 
 // OfObject returns the result of one of the region's objects in the form of a region's result. It returns g itself if

@@ -113,7 +113,7 @@ func (c *evaluation) merge(part *evaluation) {
 	name := part.region.Name
 	c.regions = append(c.regions, part.regionResult())
 	c.called = append(c.called, part.called...)
-	c.kept = append(c.kept, part.kept...)
+	c.kept = append(part.withoutObjects(c.kept), part.kept...)
 	c.codes = part.codes
 	if len(part.refusals) > 0 {
 		if c.refused == nil {

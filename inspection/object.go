@@ -110,6 +110,17 @@ func (r *Recipe) Finds(tool string) bool {
 // FinderOf returns the finder of region g, which must have an ObjectRule.
 func (r *Recipe) FinderOf(g Region) Region { return r.regionNamed(g.Each.Of) }
 
+// WithObjectChecks returns the named tools together with the tools that check the objects which they find in a view.
+func (r *Recipe) WithObjectChecks(view string, tools []string) []string {
+	all := slices.Clone(tools)
+	for _, g := range r.ToolRegions(view) {
+		if g.Each != nil && slices.Contains(tools, r.FinderOf(g).Tool) && !slices.Contains(all, g.Tool) {
+			all = append(all, g.Tool)
+		}
+	}
+	return all
+}
+
 // HandsOn reports whether a detector's boxes of the given class become objects.
 func (e *ObjectRule) HandsOn(class string) bool {
 	return len(e.Classes) == 0 || slices.Contains(e.Classes, class)

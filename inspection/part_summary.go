@@ -3,6 +3,7 @@ package inspection
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -146,7 +147,7 @@ func (s *PartSummary) addCause(j *Judgement) {
 
 // thresholdOf returns the threshold that a called defect has reached, or 0 if no threshold decided. r may be nil.
 func (r *Recipe) thresholdOf(d Defect) float64 {
-	if r == nil || d.Value != nil || d.Count != nil {
+	if r == nil || d.Value != nil || d.Count != nil || d.Class == ClassObjectAtBorder {
 		return 0
 	}
 	switch rule, _ := r.Tool(d.Tool).Rule(d.Class); {
@@ -186,5 +187,5 @@ func (r *Recipe) HasValues() bool {
 			return true
 		}
 	}
-	return r.Classifier != nil
+	return r.Classifier != nil || slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Each != nil })
 }

@@ -1,6 +1,7 @@
 package locate
 
 import (
+	"fmt"
 	"image"
 	"math"
 
@@ -10,11 +11,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
+// maxCropShare bounds a crop's memory, as a multiple of the image's or of the least crop's.
+const maxCropShare = 4
+
 // CutObject copies objects[i] from the frame into dst, as the rule describes. The neighbours whose outlines are known
 // get the background's colour, and so does whatever lies beyond the frame. Only the pixels in ObjectWindow are read.
+// The error wraps inspection.ErrNotLocated if the crop would be far larger than the frame.
 func CutObject(dst, frame *imaging.Image, rule *inspection.ObjectRule, objects []inspection.Object, i int) error {
 	size := inspection.Size{Width: frame.Width(), Height: frame.Height()}
 	area, pose := rule.CropOf(objects[i], size)
+	if area.Dx()*area.Dy() > maxCropShare*max(size.Width*size.Height, rule.Size.Width*rule.Size.Height) {
+		return fmt.Errorf("%w: the crop of an object would have %v px, far more than the image: correct each.size_px",
+			inspection.ErrNotLocated, area.Size())
+	}
 	window := ObjectWindow(area, pose)
 	var neighbours vision.Region
 	for k, other := range objects {

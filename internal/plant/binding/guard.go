@@ -58,7 +58,7 @@ func (g guard) Inspect(ctx context.Context, job inspection.Job) (inspection.Judg
 		}
 	}
 	if len(tools) > 0 {
-		j.Withhold(tools, explanations[first])
+		j.Withhold(job.Recipe.WithObjectChecks(f.View, tools), explanations[first])
 	}
 	return j, nil
 }

@@ -54,6 +54,7 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 		u := unprovenRecipe{RecipeStatus: r}
 		for _, tool := range r.Recipe.ModelTools() {
 			_, proven := s.proven.Load(proofKey(r, tool))
+			proven = proven || r.Recipe.Finds(tool) // A finder leaves the defects to the check of its objects.
 			taught := false
 			selector := r.Recipe.Tool(tool).Model
 			// If the model is available, check whether its manifest shows that it finds defects.

@@ -275,6 +275,7 @@ type defectRow struct {
 	ValueMin    *float64 `column:"value_min"`
 	ValueMax    *float64 `column:"value_max"`
 	cell
+	Object *int `column:"object"`
 }
 
 // eachDefect writes a result's defects of the given class, or all defects if class is empty.
@@ -291,6 +292,7 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			Called:       d.Called,
 			Region:       d.Region,
 			Unit:         d.Unit,
+			Object: nonZero(d.Object),
 			Decision:     string(d.Decision),
 			DecidedClass: d.By.Class,
 			DecidedCode:  d.By.Code,

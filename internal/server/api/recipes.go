@@ -169,6 +169,11 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 			NumberNames:   t.NumberNames(),
 		}
 	}
+	for _, g := range st.Recipe.Regions {
+		if g.Each != nil {
+			tools[g.Tool].NumberNames = st.Recipe.NumberNames(g)
+		}
+	}
 	return tools
 }
 

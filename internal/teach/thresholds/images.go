@@ -54,7 +54,7 @@ type Image struct {
 
 // Score returns what the recipe makes of an image of the given view. The judgement j may come from a revision with
 // other thresholds. Each held-out score, of which Tool, Region, Class and Score are set, replaces what j has found in
-// that region. An image that j refuses keeps its verdict.
+// that region, or only on one of its objects if Object is set too. An image that j refuses keeps its verdict.
 func (s Scorer) Score(view string, j inspection.Judgement, heldOut []inspection.Defect) Image {
 	im := Image{Verdict: inspection.Undetermined, Score: inspection.NoScore}
 	if j.Verdict == inspection.Undetermined {
@@ -64,8 +64,10 @@ func (s Scorer) Score(view string, j inspection.Judgement, heldOut []inspection.
 	im.frame = r.keptFrame(view, j)
 	for _, d := range heldOut {
 		im.frame.candidates = slices.DeleteFunc(im.frame.candidates, func(c candidate) bool {
-			return c.key != noThreshold && (d.Tool == "" || c.Region == d.Region)
+			return c.key != noThreshold && (d.Tool == "" || c.Region == d.Region && (d.Object == 0 || c.Object == d.Object))
 		})
+	}
+	for _, d := range heldOut {
 		if key := r.key(d.Tool, d.Class); slices.Contains(r.classes, key) {
 			im.frame.candidates = append(im.frame.candidates, candidate{Defect: d, key: key})
 		}

@@ -23,6 +23,11 @@ type rescorer struct {
 func newRescorer(recipe *inspection.Recipe) *rescorer {
 	r := &rescorer{recipe: recipe, permissive: *recipe}
 	r.permissive.Classes = r.permit("")
+	// The recorded defects of all objects lie within their region, so it can be judged like a region with a fixed place.
+	r.permissive.Regions = slices.Clone(recipe.Regions)
+	for i := range r.permissive.Regions {
+		r.permissive.Regions[i].Each = nil
+	}
 	r.permissive.Tools = map[string]inspection.Tool{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Tools)) {
 		// Thresholds apply only to a model's detections, so treat every tool as a model. Other tools, such as code
@@ -111,6 +116,11 @@ func (r *rescorer) frame(result inspection.Result, judgedBy *inspection.Recipe) 
 	})
 	for _, d := range append(always, inspection.Judgement{Defects: ruling.Defects}.Called()...) {
 		c := candidate{Defect: d, key: r.keyOf(d)}
+		for _, recorded := range j.Defects {
+			if recorded.Object != 0 && recorded.Region == d.Region && recorded.Box == d.Box {
+				c.Object = recorded.Object
+			}
+		}
 		for _, found := range f.Defects {
 			if found.Tool == d.Tool && found.Kind() == d.Kind() && found.Box == d.Box && !c.isDefect() {
 				c.decision = found.Decision

@@ -31,6 +31,8 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   SHAPE_LENGTH: 'Part’s length out of limits',
   SHAPE_ENDS_ALIKE: 'Part’s ends look alike',
   SHAPE_PROTRUSION: 'Something sticks out',
+  TOO_MANY_OBJECTS: 'Too many objects',
+  BLANK_IMAGE: 'Black or white image',
   REGION_OUTSIDE: 'Box beyond the image',
   CHECK_REFUSED: 'Check without a result',
   REGION_TOO_SMALL: 'Box too small',

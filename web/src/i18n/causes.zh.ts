@@ -29,6 +29,8 @@ export const causes: typeof en = {
   SHAPE_LENGTH: '工件长度超限',
   SHAPE_ENDS_ALIKE: '工件两端无法区分',
   SHAPE_PROTRUSION: '工件有伸出物',
+  TOO_MANY_OBJECTS: '物体过多',
+  BLANK_IMAGE: '图像全黑或全白',
   REGION_OUTSIDE: '方框超出图像',
   CHECK_REFUSED: '检查项无结果',
   REGION_TOO_SMALL: '方框过小',

@@ -47,7 +47,13 @@ export function regionLabel(t: Texts, name: string): string {
 }
 
 /** The name of a tool's value in words, such as "Colour difference" for delta_e. */
-export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).replaceAll('_', ' ')
+export function valueName(name: string, t: Texts): string {
+  const ofClass = /^objects_(.+)$/.exec(name)
+  if (ofClass) {
+    return t.objectsOfClass(ofClass[1])
+  }
+  return lookUp(t.valueNames, name).replaceAll('_', ' ')
+}
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name

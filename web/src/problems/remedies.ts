@@ -128,6 +128,8 @@ const remedies: Partial<Record<Code, Place>> = {
   REGION_OUTSIDE: 'checks',
   CHECK_REFUSED: 'checks',
   REGION_TOO_SMALL: 'checks',
+  TOO_MANY_OBJECTS: 'checks',
+  BLANK_IMAGE: 'station',
   ALL_BLACK: 'station',
   ALL_WHITE: 'station',
   BACKGROUND_CHANGED: 'station',

@@ -41,7 +41,8 @@ func (s *station) checkDrift(tr *tracker, rule alarm.Rule, r inspection.Result) 
 	accepted, _ := r.AcceptedJudgement()
 	for _, g := range accepted.Regions {
 		for _, v := range g.Values {
-			if v.Min == nil && v.Max == nil {
+			// The number of loose objects follows the supply of parts, and says nothing about the process.
+			if v.Min == nil && v.Max == nil || v.Name == inspection.ValueObjects {
 				continue
 			}
 			subject := path.Join(r.Frame.Recipe, r.Frame.Key.Camera, r.Frame.View, g.Name, v.Name)

@@ -13,6 +13,9 @@ export const reasons: typeof en = {
   NOT_LOCATED: '未能定位工件。请确认相机能拍到此产品的一个完整工件。',
   WRONG_SHAPE: '工件的长度或形状不对，或有多余部分伸出。',
   REGION_OUTSIDE: '方框超出了图像。请将工件移入视野，或缩小方框。',
+  TOO_MANY_OBJECTS: (p) =>
+    `找到 ${p.value} 个物体，上限为 ${p.limit}，因此均未检查。请清除污物和多余的工件，或提高上限。`,
+  BLANK_IMAGE: '图像全黑或全白，无法看到物体。请检查光源和曝光。',
   CHECK_REFUSED: '检查项无法判定方框内的图像。请在产品编辑器中试用此图像。',
   REGION_TOO_SMALL: '方框过小。请沿工件方向将其画大一些。',
   ALL_BLACK: '整幅图像全黑。请检查光源。',
