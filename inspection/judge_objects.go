@@ -20,6 +20,9 @@ func CountObjects(objects []Object) (n int) {
 // evaluateObjects judges a region with an ObjectRule, from the output for that region and for its finder. It returns
 // the defects that count towards max_count.
 func (c *evaluation) evaluateObjects(output, finder Observation) (counted []Defect) {
+	if !c.geometryValid { // The frame's evaluation has already recorded why the image cannot be judged.
+		return nil
+	}
 	rule := c.region.Each
 	n := CountObjects(output.Objects)
 	if c.facts.isBlank(n) {
@@ -61,7 +64,7 @@ func (c *evaluation) evaluateObject(o Object, seen Observation) (counted []Defec
 	one := c.forRegion(c.region)
 	one.object = &ObjectResult{Number: len(c.objects) + 1, Box: o.Box, FinderClass: o.Class, FinderScore: o.Score}
 	switch {
-	case o.AtBorder && c.geometryValid:
+	case o.AtBorder:
 		d := one.regionDefect(ClassObjectAtBorder)
 		d.Verdict = Review
 		one.call(d, "it reaches the border, so it cannot be checked")
