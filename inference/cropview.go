@@ -18,7 +18,7 @@ type cropView struct {
 	// part is the position and angle of the inspected part. It converts the recipe's coordinates to frame coordinates.
 	part  inspection.Pose
 	frame inspection.Size
-	// ofObject is true if the crop shows an object. `part` is then the object's pose, and has nothing to do with a template.
+	// ofObject is true if the crop shows an object. `part` is then the object's pose, which refers to no template.
 	ofObject bool
 }
 

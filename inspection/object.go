@@ -51,7 +51,7 @@ type ObjectRule struct {
 	Size    Size
 	Upright bool // Upright turns each object so that its long axis is vertical.
 
-	// IgnoreBorder contains the sides at which a partly visible object is ignored, unless it is longer than MaxLengthPx.
+	// IgnoreBorder has the sides at which a partly visible object is ignored, unless it is longer than MaxLengthPx.
 	IgnoreBorder Sides
 	MaxLengthPx  float64
 }

@@ -26,7 +26,7 @@ regions: [{name: belt, tool: find, box: [0, 0, 100, 100]}, {name: part, tool: ch
 	for want, heldOut := range map[float64][]inspection.Defect{
 		0.7: nil,
 		0.4: {dent(1, 0.1)},
-		0.3: {dent(0, 0.3), dent(0, 0.2)},
+		0.3: {dent(1, 0.3), dent(2, 0.2)},
 	} {
 		if got := scorer.Score("", j, heldOut).Score; got != want {
 			t.Errorf("with %v: got the score %g, want %g", heldOut, got, want)
