@@ -292,7 +292,7 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			Called:       d.Called,
 			Region:       d.Region,
 			Unit:         d.Unit,
-			Object: nonZero(d.Object),
+			Object:       nonZero(d.Object),
 			Decision:     string(d.Decision),
 			DecidedClass: d.By.Class,
 			DecidedCode:  d.By.Code,

@@ -25,7 +25,8 @@ export const reasons = {
     'The box reaches beyond the image. Move the part into view, or draw the box smaller.',
   TOO_MANY_OBJECTS: (p: Params) =>
     `${p.value} objects were found, and the limit is ${p.limit}, so none was checked. Remove dirt and surplus parts, or raise the limit.`,
-  BLANK_IMAGE: 'The image is black or white all over, so an object could not be seen. Check the lamp and the exposure.',
+  BLANK_IMAGE:
+    'The image is black or white all over, so an object could not be seen. Check the lamp and the exposure.',
   CHECK_REFUSED: 'The check could not judge its box. Try this image in the product’s editor.',
   REGION_TOO_SMALL: 'The box is too small. Draw it larger, and along the part.',
   ALL_BLACK: 'The whole image is black. Check the lamp.',
