@@ -20,6 +20,9 @@ func CountObjects(objects []Object) (n int) {
 // evaluateObjects judges a region with an ObjectRule, from the output for that region and for its finder. It returns
 // the defects that count towards max_count.
 func (c *evaluation) evaluateObjects(output, finder Observation) (counted []Defect) {
+	if !c.geometryValid { // The frame's evaluation has already recorded why the image cannot be judged.
+		return nil
+	}
 	rule := c.region.Each
 	n := CountObjects(output.Objects)
 	if c.facts.isBlank(n) {
@@ -61,10 +64,12 @@ func (c *evaluation) evaluateObject(o Object, seen Observation) (counted []Defec
 	one := c.forRegion(c.region)
 	one.object = &ObjectResult{Number: len(c.objects) + 1, Box: o.Box, FinderClass: o.Class, FinderScore: o.Score}
 	switch {
-	case o.AtBorder && c.geometryValid:
+	case o.AtBorder:
 		d := one.regionDefect(ClassObjectAtBorder)
 		d.Verdict = Review
 		one.call(d, "it reaches the border, so it cannot be checked")
+	case seen.NotLocated != nil:
+		one.refuseByLocator(CauseNotLocated, seen.NotLocated)
 	case !seen.Completed:
 		one.refuse(ReasonModelOutput, "tool %s did not finish", c.region.Tool)
 	default:
@@ -125,6 +130,18 @@ func (c *evaluation) objectValues(ignored int) (values []Value) {
 		values[0].Min = new(float64(least))
 	}
 	return values
+}
+
+// withoutObjects removes the finder's detections that c lists as objects from the detections that are kept as evidence.
+// They would otherwise crowd out the weak defects, which are needed to choose a threshold.
+func (c *evaluation) withoutObjects(kept []Defect) []Defect {
+	if len(c.objects) == 0 {
+		return kept
+	}
+	return slices.DeleteFunc(kept, func(d Defect) bool {
+		isSame := func(o ObjectResult) bool { return o.Box == d.Box && o.FinderClass == d.Class }
+		return d.Region == c.region.Each.Of && slices.ContainsFunc(c.objects, isSame)
+	})
 }
 
 // OfObject returns the result of one of the region's objects in the form of a region's result. It returns g itself if

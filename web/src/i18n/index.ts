@@ -51,7 +51,13 @@ export const placeLabel = (t: Texts, { region, object }: { region: string; objec
   object ? t.objectOf(object, region) : regionLabel(t, region)
 
 /** The name of a tool's value in words, such as "Colour difference" for delta_e. */
-export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).replaceAll('_', ' ')
+export function valueName(name: string, t: Texts): string {
+  const ofClass = /^objects_(.+)$/.exec(name)
+  if (ofClass) {
+    return t.objectsOfClass(ofClass[1])
+  }
+  return lookUp(t.valueNames, name).replaceAll('_', ' ')
+}
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name
