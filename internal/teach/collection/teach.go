@@ -229,7 +229,8 @@ func (d Deps) teachTool(
 	return made, nil
 }
 
-// writeObjectSizes writes the sizes of the good objects into each region of recipe r whose objects the named model checks.
+// writeObjectSizes writes the sizes of the good objects into each region of recipe r whose objects the named model
+// checks.
 func writeObjectSizes(made *learn.Taught, r *inspection.Recipe, model string) (err error) {
 	sizes := made.Objects
 	crop := []float64{float64(sizes.Crop.Width), float64(sizes.Crop.Height)}

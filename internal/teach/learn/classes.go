@@ -127,8 +127,8 @@ func limitExamples(all []worker.Example, limit int, leftOut omissions) []worker.
 	})
 }
 
-// takeInTurns keeps at most `limit` examples of each group, and passes the others to `drop`. It takes one crop from each
-// image before it takes a second, because crops of different images teach more than the cells of one tray.
+// takeInTurns keeps at most `limit` examples of each group, and passes the others to `drop`. It takes one crop from
+// each image before it takes a second, because crops of different images teach more than the cells of one tray.
 func takeInTurns(
 	all []worker.Example,
 	limit int,
