@@ -66,12 +66,14 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
 
   // A release first saves a draft. That draft waits for nobody, so the note on waiting drafts skips it.
   const [isReleasing, setReleasing] = useState(false)
-  useEffect(() => setReleasing(false), [recipe.active?.ref.revision])
+  // A release that changes only a model keeps the recipe's revision.
+  const activeModels = modelLabels(recipe.active?.model)
+  useEffect(() => setReleasing(false), [recipe.active?.ref.revision, activeModels.join()])
 
   const saving: Saving = {
     isNew: !recipe.active,
     active,
-    activeModels: modelLabels(recipe.active?.model),
+    activeModels,
     reason: draft && withoutKeys(draft.reason),
     setReleasing,
     onKept(id, refused) {
