@@ -119,15 +119,20 @@ export function setClasses(
 }
 
 /** The classes as a request states them. */
-const numbersOf = (classes: ClassLabel[]) =>
-  Object.fromEntries(classes.map(({ region, number }) => [region, number]))
+const numbersOf = (classes: ClassLabel[]) => ({
+  classes: Object.fromEntries(classes.flatMap((it) => (it.object ? [] : [[it.region, it.number]]))),
+  objectClasses: classes
+    .filter(({ object }) => object)
+    .map(({ region, crop, number }) => ({ region, box: crop!, number })),
+})
 
 /** A new product must not get the images of an abandoned one with the same name. */
 export const forgetImages = (product: string) => update(product, () => ({ all: [], rejected: [] }))
 
 /** The first of the images, and the files that can share its request. */
 function nextBatch([first, ...rest]: Addition[]): Addition[] {
-  if (!('file' in first.image)) return [first]
+  // A request with the classes of objects may name only one item.
+  if (!('file' in first.image) || first.item.classes.some((it) => it.object)) return [first]
   let bytes = first.image.file.size
   const alike = rest.filter(({ image, item }) => {
     if (!('file' in image) || JSON.stringify(item) !== JSON.stringify(first.item)) return false
@@ -144,7 +149,7 @@ async function send(name: string, batch: Addition[], by: string) {
   if (item.classes.length === 0 || items.length === 0) return added
   const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
     path: { name },
-    body: { items, classes: numbersOf(item.classes), yaml, by },
+    body: { items, ...numbersOf(item.classes), yaml, by },
   })
   return { items: added.items, rejected: [...added.rejected, ...leftOut] }
 }

@@ -20,6 +20,8 @@ interface Props {
   boxes: Box[]
   /** Is shown dashed. */
   guess?: Box
+  /** A tap on one of these marks it with its own box, or takes its marks away. */
+  objects?: Box[]
   /** What lies outside it is shaded. */
   outline?: Point[]
   labels: { box(n: number): string; add: string }
@@ -29,8 +31,27 @@ interface Props {
 
 const rectOf = ({ x1, y1, x2, y2 }: Box) => ({ x: x1, y: y1, width: x2 - x1, height: y2 - y1 })
 
+const centreOf = ({ x1, y1, x2, y2 }: Box) => ({ x: (x1 + x2) / 2, y: (y1 + y2) / 2 })
+
+/** Of the objects whose boxes contain a point, the one whose centre is nearest. */
+function objectAt(objects: Box[], { x, y }: Point): Box | undefined {
+  const distance = (box: Box) => Math.hypot(centreOf(box).x - x, centreOf(box).y - y)
+  return objects
+    .filter(({ x1, y1, x2, y2 }) => x >= x1 && x <= x2 && y >= y1 && y <= y2)
+    .toSorted((a, b) => distance(a) - distance(b))
+    .at(0)
+}
+
+/** Marks the object at a point, or removes its marks if it has any. */
+export function toggleObject(boxes: Box[], objects: Box[], at: Point): Box[] {
+  const object = objectAt(objects, at)
+  const others = boxes.filter((box) => !object || objectAt(objects, centreOf(box)) !== object)
+  return object && others.length === boxes.length ? [...boxes, object] : others
+}
+
 /** Rectangles in px of the frame: drawn with a pointer, or typed. */
-export function BoxEditor({ sample, boxes, guess, outline, labels, onChange, onDrawn }: Props) {
+export function BoxEditor(props: Props) {
+  const { sample, boxes, guess, objects = [], outline, labels, onChange, onDrawn } = props
   const text = useTexts(texts)
   const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
@@ -54,6 +75,7 @@ export function BoxEditor({ sample, boxes, guess, outline, labels, onChange, onD
     const tap = (tapPixels * width) / event.currentTarget.getBoundingClientRect().width
     const sides = box ? [box.x2 - box.x1, box.y2 - box.y1] : [0]
     if (Math.min(...sides) > 0 && Math.max(...sides) > tap) onChange([...boxes, box!])
+    else if (box && objects.length > 0) onChange(toggleObject(boxes, objects, centreOf(box)))
     setDrag(undefined)
     onDrawn?.()
   }
@@ -71,6 +93,9 @@ export function BoxEditor({ sample, boxes, guess, outline, labels, onChange, onD
           onPointerCancel={() => setDrag(undefined)}
         >
           <OutlineShade sample={sample} outline={outline} />
+          {objects.map((box, i) => (
+            <rect key={i} className="object" {...rectOf(box)} />
+          ))}
           {[...boxes, ...(drag ? [drag] : [])].map(normalizeBox).map((box, i) => (
             <rect key={i} {...rectOf(box)} />
           ))}

@@ -44,6 +44,9 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
   const isBad = sample.label === 'bad'
   const isUnmarked = isBad && sample.boxes.length === 0
   const guess = isUnmarked && screened?.guess ? inWholePixels(screened.guess, sample) : undefined
+  const objects = teaching.objectsOf(sample).map((box) => inWholePixels(box, sample))
+  const hints =
+    objects.length > 0 ? text.objectHints : { guess: text.guessHint, draw: text.drawHint }
 
   const primary = useRef<HTMLButtonElement>(null)
   const warning = useRef<HTMLParagraphElement>(null)
@@ -65,7 +68,7 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
               {text.guessOnBackground}
             </p>
           ) : (
-            <p>{guess ? text.guessHint : text.drawHint}</p>
+            <p>{guess ? hints.guess : hints.draw}</p>
           )}
         </Note>
       )}
@@ -79,7 +82,7 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
           <BoxEditor
             sample={enlarged}
             boxes={sample.boxes}
-            guess={guess}
+            {...{ guess, objects }}
             labels={{ box: text.box, add: text.addBox }}
             onChange={(boxes) => teaching.change(sample.id, { boxes })}
             onDrawn={focus}

@@ -6,8 +6,14 @@ import type { Teaching } from './useTeaching.ts'
 
 export const advisedImages = 20
 
-/** The samples, with those first that need a look. */
-export function Tiles({ teaching }: { teaching: Teaching }) {
+/** The samples, with those first that need a look. With `countsObjects`, an image may show many parts. */
+export function Tiles({
+  teaching,
+  countsObjects,
+}: {
+  teaching: Teaching
+  countsObjects?: boolean
+}) {
   const text = useTexts(texts)
   const { samples, good, problem, screened } = teaching
   const warnings = (sample: Sample) => screened(sample)?.warnings.length ?? 0
@@ -30,7 +36,9 @@ export function Tiles({ teaching }: { teaching: Teaching }) {
             <Tile key={sample.id} sample={sample} teaching={teaching} />
           ))}
       </ul>
-      {good.length > 0 && good.length < advisedImages && <p className="muted">{text.fewImages}</p>}
+      {!countsObjects && good.length > 0 && good.length < advisedImages && (
+        <p className="muted">{text.fewImages}</p>
+      )}
     </>
   )
 }

@@ -87,9 +87,13 @@ const secondCopy = {
   warnings: ['IMAGE_WARNING_UNUSABLE', 'IMAGE_WARNING_SAME_PART'],
 } as ScreenedImage
 
-/** Whether training has used an image. A good image counts only with all its crops, since another may show a defect. */
+/**
+ * Whether training has used an image. A good image counts only with all its crops, since another may show a defect. An
+ * object that was left out for its place, such as the border, raises no such doubt.
+ */
 const isLearned = (crops: ScreenedImage[]) =>
-  crops.some((it) => it.learned) && crops.every((it) => it.learned || it.defective)
+  crops.some((it) => it.learned) &&
+  crops.every((it) => it.learned || it.defective || (it.object && it.guard))
 
 export type Teaching = ReturnType<typeof useTeaching>
 
@@ -284,6 +288,10 @@ export function useTeaching(options: Options) {
     expectImages,
     isLoading: loading > 0 || !isRestored,
     screened,
+    /** The boxes of the objects that the node has found in a sample. */
+    objectsOf: ({ id }: Sample) =>
+      answer?.images.flatMap(({ image, object }) => (answer.ids[image] === id && object) || []) ??
+      [],
     /** Whether a marked defect is too small for the model, in any crop of the sample. */
     isTooSmall: ({ id }: Sample) =>
       answer?.images.some(({ image, smallDefect }) => smallDefect && answer.ids[image] === id),

@@ -121,7 +121,8 @@ function summarise(recipe: Recipe, name: string, words: Words): string {
   if (nominal !== undefined) {
     return `${nominal} ± ${tolerance} ${unitAt(recipe, ['tools', name, 'gauge', 'nominal'])}`
   }
-  const { min, max } = mappingOf(tool.count)
+  const { min, max, find_only } = mappingOf(tool.count)
+  if (find_only) return words.finder
   if (min !== undefined && min === max) return words.objects(Number(min))
   return (
     Object.keys(tool)

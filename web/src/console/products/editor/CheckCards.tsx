@@ -8,6 +8,14 @@ import { texts as printTexts } from './tools/text/i18n/index.ts'
 /** The name of a card. */
 export type CheckKind = string
 
+export const CardPicture = ({ picture }: { picture: Record<string, string | undefined> }) => (
+  <svg className="card-picture" viewBox="0 0 96 56" aria-hidden="true">
+    {Object.entries(picture).map(([role, path]) => (
+      <path key={role} data-role={role} d={path} />
+    ))}
+  </svg>
+)
+
 export function CheckCards({
   unavailable = {},
   onChosen,
@@ -29,11 +37,7 @@ export function CheckCards({
           disabled={kind in unavailable}
           onClick={() => onChosen(name)}
         >
-          <svg viewBox="0 0 96 56" aria-hidden="true">
-            {Object.entries(picture).map(([role, path]) => (
-              <path key={role} data-role={role} d={path} />
-            ))}
-          </svg>
+          <CardPicture picture={picture} />
           <b>{title}</b>{' '}
           <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
         </button>

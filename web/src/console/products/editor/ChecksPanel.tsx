@@ -26,6 +26,15 @@ import { FaultNames } from './faults/FaultNames.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
 import { ImageValues, MissingValues } from './limits/ImageValues.tsx'
+import { texts as objectTexts } from './objects/i18n/index.ts'
+import {
+  CropSettings,
+  ObjectOffer,
+  ObjectQuestion,
+  ObjectSettings,
+  ObjectVerdicts,
+} from './objects/ObjectForms.tsx'
+import { findsOnly, handsOn } from './objects/rules.ts'
 import { Questions } from './Questions.tsx'
 import { keysAt, modelOf, ownToolOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
 import { Repeat } from './Repeat.tsx'
@@ -54,6 +63,7 @@ export function ChecksPanel({ bench }: { bench: Bench }) {
 function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
   const { t, language } = useApp()
   const text = useTexts(texts)
+  const objectText = useTexts(objectTexts)
   const { recipe, readOnly, tried, response, missing, outdated } = useEditing()
   const of = (key: string) => (shape ? textAt(recipe, [...shape.path, key]) : '')
   const model = shape && !of('tool') ? '' : modelOf(recipe, of('tool'))
@@ -80,13 +90,16 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
     verdict === 'UNDETERMINED'
       ? describeProblem(refusalOf(response!, result!.name), language)
       : undefined
+  const summary = () => {
+    if (shape?.finder) return objectText.eachObject
+    if (shape && handsOn(recipe, shape)) return objectText.finds
+    return value ? describe(value) : text.kindShort[of('kind')]
+  }
   return (
     <li ref={row}>
       <button aria-current={isCurrent} title={reason} onClick={() => bench.select(shape?.id)}>
         <b>{shape?.label ?? text.wholeImage}</b>{' '}
-        <span className="muted">
-          {reason ?? (value ? describe(value) : text.kindShort[of('kind')])}
-        </span>{' '}
+        <span className="muted">{reason ?? summary()}</span>{' '}
         {missing.includes(model) && <Status tone="warning">{text.notTaught}</Status>}
         {outdated.includes(model) && <Status tone="warning">{text.teachAgain}</Status>}
         {verdict && <VerdictBadge verdict={verdict} />}
@@ -111,6 +124,9 @@ function Check({ bench }: { bench: Bench }) {
   const isModel = kind?.name === 'model' || kind?.name === 'sort'
   const [cameAsGrid] = useState(!!selected?.repeat)
   const showsGrid = isModel || cameAsGrid
+  const isFinder = !!selected && handsOn(recipe, selected)
+  const isIdleFinder = !isFinder && !!tool && findsOnly(settings)
+  const mayRepeat = !selected?.finder && !isFinder && !isIdleFinder
   const form: ToolFormProps = {
     tool,
     path,
@@ -132,6 +148,7 @@ function Check({ bench }: { bench: Bench }) {
       {result && (
         <Findings response={response!} result={result}>
           {!!selected?.repeat && <b>{regionLabel(t, result.name)}</b>}
+          {result.objects.length > 0 && <ObjectVerdicts result={result} />}
           {values!.filter(isMainValue).map((value) => (
             <LimitBar
               key={value.name}
@@ -158,8 +175,10 @@ function Check({ bench }: { bench: Bench }) {
       )}
       {questions.length > 0 && <Questions bench={bench} questions={questions} />}
       <fieldset disabled={readOnly} hidden={questions.length > 0}>
-        {selected && showsGrid && <Repeat bench={bench} shape={selected} />}
+        {selected && mayRepeat && showsGrid && <Repeat bench={bench} shape={selected} />}
+        {isIdleFinder && <ObjectQuestion bench={bench} />}
         {kind && <kind.Form {...form} />}
+        {selected?.finder && <ObjectSettings region={selected} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
       </fieldset>
       <div className="check-foot">
@@ -176,7 +195,9 @@ function Check({ bench }: { bench: Bench }) {
         )}
         {selected && (
           <More>
-            {!showsGrid && <Repeat bench={bench} shape={selected} />}
+            {mayRepeat && !showsGrid && <Repeat bench={bench} shape={selected} />}
+            {selected.finder && <CropSettings region={selected} />}
+            {!isIdleFinder && !selected.finder && <ObjectOffer bench={bench} />}
             {kind?.Advanced && <kind.Advanced {...form} />}
             <FaultNames tool={tool} />
             <ShapeSettings bench={bench} shape={selected} />

@@ -26,6 +26,8 @@ import { texts } from './i18n/index.ts'
 import { useAdmittedExamples } from './imageLimits.ts'
 import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
+import { texts as objectTexts } from './objects/i18n/index.ts'
+import { idleFinders } from './objects/rules.ts'
 import { originOf } from './origin.ts'
 import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
@@ -100,7 +102,9 @@ export function Editor(props: Props) {
   if (recipe && textAt(recipe, ['name']) !== name) {
     problems.push({ line: 0, column: 0, field: 'name', problem: text.keepName(name), remedy: '' })
   }
-  const isBlocked = isEmpty || problems.length + missing.length > 0
+  // A finder whose objects nothing checks would pass them all.
+  const idle = idleFinders(recipe ?? {})
+  const isBlocked = isEmpty || problems.length + missing.length + idle.length > 0
 
   const template = useTemplate(recipe ?? {}, edit.templates)
   const isDirty = edit !== opened
@@ -164,6 +168,7 @@ export function Editor(props: Props) {
     },
     response,
     isYaml: !!recipe,
+    isBlocked,
     isStale: shown.pending,
     tried: response ? regionResults(response.judgement) : [],
     optics: opticsOfShown(),
@@ -239,7 +244,9 @@ function Overtaken({ active }: { active: NonNullable<Props['active']> }) {
 function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
   const { t } = useApp()
   const text = useTexts(texts)
+  const objectText = useTexts(objectTexts)
   const { recipe, problems, missing, outdated, response } = useEditing()
+  const idle = idleFinders(recipe)
   const toolsWith = (models: string[]) =>
     toolsOf(recipe)
       .filter((tool) => models.includes(modelOf(recipe, tool)))
@@ -263,6 +270,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
           <NodeText>{inFormTerms(first)}</NodeText>
         </p>
       )}
+      {idle.length > 0 && <p>{objectText.toChoose(idle.join(', '))}</p>}
       {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (

@@ -6,6 +6,7 @@ import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
+import { findsOnly } from './objects/rules.ts'
 import { boundsOf, listAt, toolPath, type Recipe } from './recipe.ts'
 import { kindOf } from './toolKinds.ts'
 import type { Bench } from './useBench.ts'
@@ -150,13 +151,13 @@ export function NotVerified({ tool }: { tool: string }) {
   const kind = kindOf(settings)
   if (!isDirty || !kind || !settings?.proposed) return null
   const lacks = (key: string) =>
-    kind.name === 'count' && listAt(settings, ['count', key]).length === 0
+    kind.name === 'count' && !findsOnly(settings) && listAt(settings, ['count', key]).length === 0
   return (
     <p className="not-verified">
       {kind.notVerified?.(settings[kind.name] as Recipe, language) ??
         kind.texts[language].notVerified}{' '}
       {lacks('colour') && text.colour} {lacks('aspect_ratio') && text.shape}{' '}
-      <b>{text.tryBadPart}</b>
+      {!findsOnly(settings) && <b>{text.tryBadPart}</b>}
     </p>
   )
 }

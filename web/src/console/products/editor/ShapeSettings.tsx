@@ -24,6 +24,7 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
   const { recipe, readOnly, template, changeText } = useEditing()
   const onChanged = bench.reshapeRegion
   const { id, kind, path, isBox } = shape
+  const hasPlace = !shape.finder
   const bounds = boundsOf(shape)
   const isRound = isCircle(shape)
   const views = listAt(recipe, ['views']).map(String)
@@ -41,8 +42,8 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
             taken={regionTexts(recipe, 'name')}
             onRenamed={(name) => changeText((yaml) => renameCheck(yaml, path, name), `${id}.name`)}
           />
-          <Purpose region={path} />
-          {views.length > 0 && (
+          {hasPlace && <Purpose region={path} />}
+          {hasPlace && views.length > 0 && (
             <ChoiceSetting
               label={text.view}
               path={[...path, 'view']}
@@ -90,8 +91,8 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
           {text.polygon}
         </label>
       )}
-      {!isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
-      {!readOnly && template.bitmap && (
+      {hasPlace && !isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
+      {hasPlace && !readOnly && template.bitmap && (
         <>
           <p className="muted">{text.moveHint}</p>
           <div className="button-row">

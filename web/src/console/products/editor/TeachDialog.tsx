@@ -22,7 +22,10 @@ import { toEdited, toForm, type TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
-import { cropsOf, factsOf, millisecondsOf, modelOf, textAt } from './recipe.ts'
+import { texts as objectTexts } from './objects/i18n/index.ts'
+import { LeftOutObjects } from './objects/LeftOutObjects.tsx'
+import { toolOf, withMeasuredSizes } from './objects/rules.ts'
+import { cropsOf, factsOf, millisecondsOf, modelOf, shapesOf, textAt } from './recipe.ts'
 import { withRuleChanges } from './ruleChanges.ts'
 import { setValue } from './yamlEdit.ts'
 
@@ -88,7 +91,9 @@ function Form({
   const { t, operator } = useApp()
   const text = useTexts(texts)
   const { name, edit, recipe, missing, template, collection, change } = useEditing()
+  const objectText = useTexts(objectTexts)
   const model = modelOf(recipe, tool)
+  const checksObjects = shapesOf(recipe).some((it) => it.finder && toolOf(recipe, it) === tool)
   const [isNew] = useState(missing.includes(model))
   const [wantsCollection, setFromCollection] = useState(true)
   // The form's own images join the collection when it teaches, and must not count from then on.
@@ -129,7 +134,7 @@ function Form({
         if (budget) setRaisedBudget(budget)
         change((now) => {
           const yaml = withShare(
-            withRuleChanges(now.yaml, isNew ? [] : taught.changes),
+            withRuleChanges(withMeasuredSizes(now.yaml, taught.yaml), isNew ? [] : taught.changes),
             params.reviewShare,
           )
           return {
@@ -176,7 +181,12 @@ function Form({
 
   const { request, answer, selected, samples } = teaching
   const crops = teaching.isCurrent && answer?.report ? answer.images : undefined
-  const leftOut = crops?.filter(({ learned, defective }) => !learned && !defective) ?? []
+  // The other objects of a bad image are never taught, so nobody needs to look at them.
+  const unlearned = (crops ?? []).filter(
+    ({ learned, defective, guard }) => !learned && !defective && guard !== 'TEACH_OBJECT_UNMARKED',
+  )
+  const leftOut = unlearned.filter(({ object }) => !object)
+  const leftOutObjects = unlearned.filter(({ object }) => object)
   const nameOf = (image: number) => samples.find(({ id }) => id === answer!.ids[image])?.name
   const status = crops
     ? text.taught(crops.filter(({ learned }) => learned).length)
@@ -208,10 +218,17 @@ function Form({
           </ul>
         </>
       )}
+      {leftOutObjects.length > 0 && (
+        <LeftOutObjects objects={leftOutObjects} items={answer!.items} nameOf={nameOf} />
+      )}
       <div className="teach" inert={request.busy}>
-        <p>
-          {text.teachIntro} {tool && text.badRegions}
-        </p>
+        {checksObjects ? (
+          <p>{objectText.teachIntro}</p>
+        ) : (
+          <p>
+            {text.teachIntro} {tool && text.badRegions}
+          </p>
+        )}
         {collected > 0 && (
           <label className="check">
             <input
@@ -250,7 +267,7 @@ function Form({
             onChosen={(images) => void teaching.load(images.map(named), sampleOf, label)}
           />
         ))}
-        <Tiles teaching={teaching} />
+        <Tiles teaching={teaching} countsObjects={checksObjects} />
       </div>
       <div className="button-row">
         <div className="grow">

@@ -22,6 +22,8 @@ import { resultsOf, useEditing } from './context.ts'
 import { Drawing } from './Drawing.tsx'
 import { FaultQuestion } from './faults/FaultNames.tsx'
 import { texts } from './i18n/index.ts'
+import { useFinders } from './objects/find.ts'
+import { findersOf } from './objects/rules.ts'
 import { NotVerified } from './Questions.tsx'
 import { textAt, toolsOf } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
@@ -159,7 +161,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
 function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { recipe, readOnly, template, response, isStale } = useEditing()
+  const { recipe, readOnly, template, response, isStale, isBlocked } = useEditing()
   const sample = useBitmap(trial.image && sourceOf(trial.image))
   const bitmap = trial.image ? sample.value : template.bitmap
   const judgement = response?.judgement
@@ -169,18 +171,24 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
   const moves = trial.image && !['', 'none'].includes(textAt(recipe, ['reference', 'align']))
   // The details of several checks on one feature would hide each other.
   const own = bench.tool
-    ? resultsOf(judgement?.regions ?? [], bench.selected!.label)
+    ? resultsOf(judgement?.regions ?? [], bench.selected!.finder ?? bench.selected!.label)
     : judgement?.regions
-  const drawn = response && {
-    ...response,
-    sketches: response.sketches.filter(({ name }) => own?.some((it) => it.name === name)),
-  }
+  // The objects are shown even before their check is taught, but the image then has no verdict.
+  const finders = isBlocked && !readOnly ? findersOf(recipe) : []
+  const found = useFinders(finders, trial.image ?? template.image)
+  const drawn = response
+    ? {
+        ...response,
+        sketches: response.sketches.filter(({ name }) => own?.some((it) => it.name === name)),
+      }
+    : found.response
   const isLocated = stats?.pose || stats?.aligned
   return (
     <>
       {size ? (
         <Drawing
-          {...{ bitmap, size, isStale }}
+          {...{ bitmap, size }}
+          isStale={isStale || found.pending}
           response={drawn}
           label={trial.image ? text.sampleShown : text.templateShown}
           pose={moves && judgement ? poseOf(judgement) : undefined}

@@ -22,6 +22,8 @@ export interface Editing {
   recipe: Recipe
   /** False while the text cannot be parsed. The recipe is then empty. */
   isYaml: boolean
+  /** The recipe is unfinished or has a problem, so no image is judged. */
+  isBlocked: boolean
   /** It differs from what is saved. */
   isDirty: boolean
   readOnly: boolean

@@ -66,6 +66,8 @@ export interface Shape extends Outline {
   path: Path
   /** The value of a region's key of this name. See grid.ts. */
   repeat?: unknown
+  /** If a region stands for each object of another region, that region's name. Such a shape has no corners. */
+  finder?: string
 }
 
 export const isNumbers = (value: unknown, length: number): value is number[] =>
@@ -100,7 +102,8 @@ export const shapesOf = (recipe: Recipe): Shape[] =>
     listAt(recipe, shapeLists[kind]).map((_, index) => {
       const path = [...shapeLists[kind], index]
       const repeat = valueAt(recipe, [...path, 'repeat'])
-      return { id: fieldOf(path), kind, index, path, repeat, ...outlineAt(recipe, path) }
+      const finder = textAt(recipe, [...path, 'each', 'of']) || undefined
+      return { id: fieldOf(path), kind, index, path, repeat, finder, ...outlineAt(recipe, path) }
     }),
   )
 
@@ -190,11 +193,21 @@ export function ownToolOf(recipe: Recipe, region: Path): string | undefined {
   return users.length === 1 && keysAt(recipe, ['tools']).includes(tool) ? tool : undefined
 }
 
-/** Renames a region and its own tool. The values for the PLC and the challenge parts follow the region. */
+/** The regions that stand for each object of the region at a path. */
+function objectRegionsOf(recipe: Recipe, region: Path): Shape[] {
+  const name = textAt(recipe, [...region, 'name'])
+  return shapesOf(recipe).filter(({ finder }) => finder === name)
+}
+
+/** Renames a region and its own tool. Every key that names the region follows it. */
 export function renameCheck(yaml: string, region: Path, to: string): string {
   const recipe = parseRecipe(yaml)!
   const challengeParts = entriesNaming(yaml, region, ['challenge', 'parts'], keysAt)
-  const renamed = [...plcValuesIn(yaml, region), ...challengeParts].reduce(
+  const objects = objectRegionsOf(recipe, region).map(({ path }) => ({
+    path: [...path, 'each', 'of'],
+    cell: '',
+  }))
+  const renamed = [...plcValuesIn(yaml, region), ...challengeParts, ...objects].reduce(
     (text, { path, cell }) => setValue(text, path, to + cell),
     setValue(yaml, [...region, 'name'], to),
   )
@@ -203,9 +216,14 @@ export function renameCheck(yaml: string, region: Path, to: string): string {
   return tool ? renameTool(renamed, tool, freeName(to, otherTools)) : renamed
 }
 
-export function removeShape(yaml: string, { kind, path }: Shape): string {
-  const tool = textAt(parseRecipe(yaml)!, [...path, 'tool'])
-  const unsent = plcValuesIn(yaml, path).reduce((text, it) => setPlcValue(text, it.key), yaml)
+/** The checks of a finder's objects go with the finder. They come later in the list, so its path stays valid. */
+export function removeShape(yaml: string, { kind, index, path }: Shape): string {
+  const recipe = parseRecipe(yaml)!
+  const tool = textAt(recipe, [...path, 'tool'])
+  const alone = objectRegionsOf(recipe, path)
+    .filter((it) => it.index > index)
+    .reduceRight((text, it) => removeShape(text, it), yaml)
+  const unsent = plcValuesIn(alone, path).reduce((text, it) => setPlcValue(text, it.key), alone)
   const rest = dropIfUnused(removeValue(unsent, path), tool)
   const lastOfMask = kind === 'mask' && listAt(parseRecipe(rest)!, shapeLists.mask).length === 0
   return lastOfMask ? removeValue(rest, ['reference', 'mask_margin_px']) : rest
@@ -343,6 +361,10 @@ export function cropsOf({ yaml, templates }: Pick<Unsaved, 'yaml' | 'templates'>
       return name && modelOf(recipe, name) === model
     })
     const places = own.map((shape) => {
+      if (shape.finder) {
+        const keys = ['margin_px', 'upright']
+        return JSON.stringify(keys.map((key) => valueAt(recipe, [...shape.path, 'each', key])))
+      }
       // The model of a divided region knows each cell by a name that begins with the region's name.
       const isDivided = isMapping(shape.repeat) && !('pitch_px' in shape.repeat)
       const name = isDivided ? [textAt(recipe, [...shape.path, 'name'])] : []

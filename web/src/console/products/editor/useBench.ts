@@ -65,7 +65,9 @@ export function useBench() {
   const listed = shapes.filter(
     ({ kind }) => section === (kind === 'region' ? 'checks' : 'template'),
   )
-  const byDefault = section === 'checks' && recipe.model === undefined ? listed[0] : undefined
+  // A finder only prepares the check of its objects, so that check is the one to show first.
+  const first = listed.find(({ finder }) => finder && finder === listed[0].label) ?? listed.at(0)
+  const byDefault = section === 'checks' && recipe.model === undefined ? first : undefined
   const selected = listed.find(({ id }) => id === selectedID) ?? byDefault
   const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
   const boxes = boxesOf(recipe, tool, language).map((it) => ({
@@ -116,6 +118,7 @@ export function useBench() {
     checks.follow(selected!, (yaml) => setOutline(yaml, selected!.path, outline), source)
   const reshapeBox = (outline: Outline, source?: string) =>
     checks.follow(selected!, (yaml) => setValue(yaml, box!.path, boundsOf(outline)), source)
+  const reshape = box ? reshapeBox : reshapeRegion
   return {
     ...{ section, mode, setMode, checks, shapes, listed, selected, tool, boxes, box, select, add },
     reshapeRegion,
@@ -132,7 +135,8 @@ export function useBench() {
     },
     showsColour: toolKind?.picks === 'colour',
     pick: isPicking ? pick : undefined,
-    reshape: box ? reshapeBox : reshapeRegion,
+    /** Absent for a region that stands for each object, because it has no place of its own. */
+    reshape: selected?.finder ? undefined : reshape,
     setPitch: (pitch: number[]) =>
       changeText(
         (yaml) => setValue(yaml, [...selected!.path, 'repeat', 'pitch_px'], pitch),

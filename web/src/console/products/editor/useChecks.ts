@@ -24,7 +24,7 @@ import { kindOf, toolPresets } from './toolKinds.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
 /** These kinds are first tried on the whole image. The others need a box. */
-const findsItsPlace: CheckKind[] = ['dimension', 'count', 'code']
+const findsItsPlace: CheckKind[] = ['dimension', 'count', 'objects', 'code']
 
 /** A tool as JSON. It lacks the names of the faults, because naming a fault edits no setting. */
 const settingsOf = (tool: Recipe) => JSON.stringify({ ...tool, faults: undefined })

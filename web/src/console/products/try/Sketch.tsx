@@ -11,7 +11,13 @@ import type { Point } from '../../../viewer/geometry.ts'
 import { labelFor, rectAround } from '../../../viewer/labels.ts'
 import { identity } from '../../../viewer/pose.ts'
 import type { Viewport } from '../../../viewer/useViewport.ts'
-import type { Judgement, RegionResult, SketchMark, TryImageResponse } from '../../../wire.gen.ts'
+import type {
+  Defect,
+  Judgement,
+  RegionResult,
+  SketchMark,
+  TryImageResponse,
+} from '../../../wire.gen.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { cornersOf, toPane, toPoints, type Layer } from './Stage.tsx'
@@ -62,8 +68,22 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
   const { t, language } = useApp()
   const { judgement, sketches } = response
   // A failed value and a rejected object have marks of their own.
-  const defects = judgement.defects.filter(
+  const marked = judgement.defects.filter(
     (d) => d.called && d.box && !d.value && d.class !== 'unknown_object',
+  )
+  const objects = judgement.regions.flatMap(({ name, objects: own }) =>
+    own.map((it) => ({ ...it, region: name })),
+  )
+  const concerns = (d: Defect, it: (typeof objects)[number]) =>
+    d.region === it.region && d.object === it.number
+  // A defect of a whole object, such as its class, is shown by that object's box.
+  const defects = marked.filter(
+    (d) =>
+      !objects.some((it) => concerns(d, it) && JSON.stringify(d.box) === JSON.stringify(it.box)),
+  )
+  // A finder's green outlines would contradict the verdicts of its objects.
+  const finders = response.regions.flatMap(({ name, each }) =>
+    each && objects.some(({ region }) => region === name) ? each.of : [],
   )
   return (
     <g className="sketch">
@@ -75,7 +95,23 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
       />
       {sketches.map(({ name, marks }) => {
         const region = judgement.regions.find((it) => it.name === name)
-        return region && marks.map((mark, i) => <Mark key={i} {...{ mark, region, viewport }} />)
+        const shown = marks.filter(({ role }) => role !== 'object' || !finders.includes(name))
+        return region && shown.map((mark, i) => <Mark key={i} {...{ mark, region, viewport }} />)
+      })}
+      {objects.map((it) => {
+        const corners = cornersOf(it.box!)
+        const rect = rectAround(corners.map((corner) => toPane(viewport, corner)))
+        const verdict = parseVerdict(it.verdict)
+        const found = it.class || marked.find((d) => concerns(d, it))?.class
+        const saysClass = found && !defects.some((d) => concerns(d, it))
+        return (
+          <g key={`${it.region} ${it.number}`} data-mark="judged" className={`verdict-${verdict}`}>
+            <Outline points={toPoints(viewport, corners)} />
+            <text {...labelFor(verdict === 'PASS' ? 'name' : 'defect', rect)}>
+              {`${it.number} ${saysClass ? builtInLabel(found, t) : t.verdicts[verdict]}`}
+            </text>
+          </g>
+        )
       })}
       {defects.map((defect) => {
         const corners = defect.polygon.length > 2 ? defect.polygon : cornersOf(defect.box!)

@@ -41,7 +41,7 @@ export function computeTime({ timings: t }: Judgement): number {
 export function regionResults(judgement: Judgement): RegionResult[] {
   const { regions, model, verdict, defects } = judgement
   const score = Math.max(0, ...defects.map((defect) => defect.score))
-  const whole = { name: '', tool: '', model, verdict, score, values: [], warning: '' }
+  const whole = { name: '', tool: '', model, verdict, score, values: [], objects: [], warning: '' }
   return regions.length > 0 ? regions : [whole as Partial<RegionResult> as RegionResult]
 }
 

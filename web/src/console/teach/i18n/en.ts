@@ -85,6 +85,10 @@ export const en = {
   whereIsIt: 'Where is the defect?',
   guessHint: 'The dashed box is the model’s guess. Accept it, or drag a box around each defect.',
   drawHint: 'Drag a box around each defect.',
+  objectHints: {
+    guess: 'The dashed box is the model’s guess. Accept it, or click each bad object.',
+    draw: 'Click each bad object, or drag a box around its defect. The other objects are not taught.',
+  },
   acceptGuess: 'Accept the guess',
   noBox: 'No box',
   box: (n: number) => `Box ${n}`,

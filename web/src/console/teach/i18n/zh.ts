@@ -74,6 +74,10 @@ export const zh: typeof en = {
   whereIsIt: '缺陷在哪里？',
   guessHint: '虚线框是模型的推测。请接受，或拖动框选每个缺陷。',
   drawHint: '请拖动框选每个缺陷。',
+  objectHints: {
+    guess: '虚线框是模型的猜测。请接受它，或点击每个不良的物体。',
+    draw: '请点击每个不良的物体，或在其缺陷周围拖出方框。其余物体不用于示教。',
+  },
   acceptGuess: '接受推测',
   noBox: '不标注',
   box: (n) => `缺陷框 ${n}`,

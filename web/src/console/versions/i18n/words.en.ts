@@ -16,6 +16,7 @@ export const words = {
   modelVersion: (name: string, before: string, after: string) =>
     `Model ${name}: version ${before} → ${after}`,
   objects: (n: number) => count(n, 'object'),
+  finder: 'finds the objects',
   classes: (n: number) => count(n, 'class', 'classes'),
   of: (subject: string, change: string) => `${subject}: ${change}`,
   redrawn: (what: string) => `${what} drawn differently`,

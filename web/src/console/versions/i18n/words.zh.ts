@@ -13,6 +13,7 @@ export const words: typeof en = {
   template: (name) => `模板 ${name}`,
   modelVersion: (name, before, after) => `模型 ${name}：版本 ${before} → ${after}`,
   objects: (n) => `${n} 个目标`,
+  finder: '查找物体',
   classes: (n) => `${n} 个类别`,
   of: (subject, change) => `${subject}：${change}`,
   redrawn: (what) => `${what}已重新绘制`,

@@ -4,12 +4,14 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
+import { findsOnly } from '../../objects/rules.ts'
 import { isProposed, setProposed } from '../../proposal.ts'
 import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts as colourTexts } from '../colour/i18n/index.ts'
+import { FinderSegmentation, FinderSettings, withoutImageLimits } from './Finder.tsx'
 import { texts } from './i18n/index.ts'
 
 /** The limits of the area that are in force, whether the recipe states them or not. Mirrors count.parse. */
@@ -150,14 +152,25 @@ function Appearance({ path }: { path: Path }) {
   )
 }
 
+const useIsFinder = ({ path }: ToolFormProps) =>
+  findsOnly(valueAt(useEditing().recipe, path) as Recipe)
+
+function Form(props: ToolFormProps) {
+  return useIsFinder(props) ? <FinderSettings {...props} /> : <CountSettings {...props} />
+}
+
+function Advanced(props: ToolFormProps) {
+  return useIsFinder(props) ? <FinderSegmentation {...props} /> : <Segmentation {...props} />
+}
+
 const tablets =
   disc(26, 17, 8) + disc(48, 17, 8) + disc(70, 17, 8) + disc(26, 39, 8) + disc(48, 39, 8)
 
 export default {
   name: 'count',
   margin: 0.1,
-  Form: CountSettings,
-  Advanced: Segmentation,
+  Form,
+  Advanced,
   hasConstants: true,
   proposed: [
     'min',
@@ -169,9 +182,12 @@ export default {
     'circularity',
     'hole_share',
   ],
+  faults: (tool) => (findsOnly(tool) ? [] : ['too_low', 'too_high']),
+  afterProposal: (yaml, _, tool) => (findsOnly(tool) ? withoutImageLimits(yaml) : yaml),
+  notVerified: (count, language) => (findsOnly({ count }) ? texts[language].notFound : undefined),
   setLimit: (yaml, path, { name }, side, to) =>
     setValue(
-      pinAreas(path)(yaml),
+      findsOnly(valueAt(parseRecipe(yaml), path) as Recipe) ? yaml : pinAreas(path)(yaml),
       [...path, 'count', name === 'count' ? side : `${side}_area_px`],
       to,
     ),
@@ -182,8 +198,19 @@ export default {
       order: 30,
       picture: { part: tablets, found: tablets, fault: disc(70, 39, 8) },
     },
+    {
+      name: 'objects',
+      order: 17,
+      picture: {
+        part: disc(20, 20, 9) + disc(48, 37, 9) + disc(76, 19, 9),
+        found: 'M8,8h24v24h-24zM36,25h24v24h-24z',
+        fault: 'M64,7h24v24h-24z',
+        ink: 'M73,14l4,4l-2,2l4,4',
+      },
+    },
   ],
   presets: [
+    { name: 'objects', settings: () => ({ count: { find_only: true } }) },
     {
       name: 'count',
       settings: () => ({ count: { object: 'dark', min: 1, max: 1, diameter_px: 40 } }),

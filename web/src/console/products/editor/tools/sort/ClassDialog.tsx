@@ -10,11 +10,12 @@ import { UploadSteps } from '../../../../ui/Steps.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { TestImage } from '../../../try/api.ts'
 import { droppedFiles } from '../../../try/files.ts'
+import { nameOf } from '../../../try/Filmstrip.tsx'
 import { ImageChooser } from '../../../try/ImageChooser.tsx'
 import { SkippedFiles, useImageSelection } from '../../../try/SkippedFiles.tsx'
 import { Reason } from '../../../try/TryResult.tsx'
 import { useEditing } from '../../context.ts'
-import { advisedExamples, maxClasses, mayPass, minExamples } from './classes.ts'
+import { advisedExamples, maxClasses, mayPass, minExamples, placeOf } from './classes.ts'
 import { ClassList } from './ClassList.tsx'
 import { ClassResult } from './ClassResult.tsx'
 import { CropGrid, keyOf } from './CropGrid.tsx'
@@ -37,6 +38,30 @@ function assess({ all, classes, countOf }: Examples, text: typeof texts.en) {
   }
   if (below(minExamples)) return { obstacle: text.tooFew(minExamples, below(minExamples)) }
   return { advice: below(advisedExamples) && text.few(advisedExamples, below(advisedExamples)) }
+}
+
+/** Says what the sheet does not show of the images. */
+function ObjectNotes({ examples: { objects, all } }: { examples: Examples }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const searched = useEditing().collection.images.filter(objects.of)
+  const atBorder = searched.reduce((sum, it) => sum + objects.of(it)!.atBorder, 0)
+  const shown = new Set(all.map(({ image }) => image))
+  const empty = searched.filter((it) => !shown.has(it))
+  return (
+    <>
+      {atBorder > 0 && <p className="muted">{text.atBorder(atBorder)}</p>}
+      {empty.length > 0 && (
+        <Note tone="warning">{text.noObjects(empty.map(nameOf).join(', '))}</Note>
+      )}
+      <ErrorText error={objects.error} />
+      {objects.error && (
+        <button className="button-secondary" onClick={objects.retry}>
+          {t.tryAgain}
+        </button>
+      )}
+    </>
+  )
 }
 
 /** Gives the regions of the collection's images their classes, and teaches the classifier from them. */
@@ -92,7 +117,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   const at = shown.findIndex((it) => keyOf(it) === current)
   const give = (number?: number) => {
     if (number === undefined || at < 0) return
-    examples.give(shown[at].image, shown[at].region, number)
+    examples.give(shown[at].image, placeOf(shown[at].region), number)
     setCurrent(keyOf(shown[at + 1] ?? shown[at]))
   }
 
@@ -133,8 +158,9 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   }
 
   const { obstacle, advice, blocksLabels } = assess(examples, text)
-  const mustWait = isBusy || collection.arriving > 0
-  const canSave = !examples.hasUnsent || (!blocksLabels && examples.classes.length > 1)
+  const mustWait = isBusy || collection.arriving > 0 || examples.objects.pending
+  const canSave =
+    !examples.hasUnsent || (!blocksLabels && examples.classes.length > 1 && !examples.objects.error)
   return (
     <Dialog title={text.title(tool || name)} className="sort-dialog" persistent onClose={onClose}>
       <div ref={top} className="sort-content" inert={isBusy} onDrop={onDrop}>
@@ -159,12 +185,13 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
           <ImageChooser
             folders
             label={text.images}
-            prompt={text.drop}
+            prompt={examples.sortsObjects ? text.dropObjects : text.drop}
             recipe={name}
             onChosen={add}
           />
         )}
         <SkippedFiles skipped={skipped} />
+        {examples.sortsObjects && <ObjectNotes examples={examples} />}
         {isReady && hasProposals && (
           <Note tone="neutral">
             <p>{text.toConfirm(proposals.length)}</p>

@@ -1,6 +1,7 @@
 // Cuts a region out of an image in the browser. Only a located part needs the node, which finds its pose.
 import { useEffect, useMemo, useRef, useState } from 'react'
 import { identity } from '../../../../../viewer/pose.ts'
+import type { Box } from '../../../../../wire.gen.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { tryImage, type StripImage } from '../../../try/api.ts'
 import { decodeImage } from '../../../try/formats.ts'
@@ -10,11 +11,23 @@ import { maxViewWidth, sourceOf } from '../../../try/TryResult.tsx'
 import { useEditing, type Editing } from '../../context.ts'
 import { factsOf, textAt } from '../../recipe.ts'
 import { valueAt } from '../../yamlEdit.ts'
+import type { SortedRegion } from './classes.ts'
 import { texts } from './i18n/index.ts'
-import type { Example } from './useExamples.ts'
 
 /** The longer side of a crop, in device pixels. */
 const cropSide = 200
+/** What is shown around an object, as a share of its longer side. */
+const objectMargin = 0.08
+
+interface Example {
+  image: StripImage
+  region: Pick<SortedRegion, 'crop' | 'object'>
+}
+
+function withMargin({ x1, y1, x2, y2 }: Box): Box {
+  const margin = objectMargin * Math.max(x2 - x1, y2 - y1)
+  return { x1: x1 - margin, y1: y1 - margin, x2: x2 + margin, y2: y2 + margin }
+}
 
 /** Locates the part with a recipe that has no model, because the classifier may not be taught yet. */
 async function locate({ recipe, edit, template }: Editing, { image, region }: Example) {
@@ -40,7 +53,8 @@ async function loadImage(editing: Editing, example: Example) {
   const source = sourceOf(example.image)
   const bitmap = await decodeImage(typeof source === 'string' ? await fetchImage(source) : source)
   const isFixed = ['', 'none'].includes(textAt(editing.recipe, ['reference', 'align']))
-  if (!isFixed && example.region.crop) return { bitmap, ...(await locate(editing, example)) }
+  const { crop, object } = example.region
+  if (!isFixed && crop && !object) return { bitmap, ...(await locate(editing, example)) }
   const original = bitmap.width === maxViewWidth ? editing.template.bitmap : undefined
   return { bitmap, pose: identity, width: (original ?? bitmap).width }
 }
@@ -55,7 +69,8 @@ function newCutter(editing: Editing) {
     if (latest?.image !== image) latest = { image, loaded: loadImage(editing, example) }
     const { bitmap, pose, width } = await latest.loaded
     const height = (bitmap.height * width) / bitmap.width
-    const { x1, y1, x2, y2 } = region.crop ?? { x1: 0, y1: 0, x2: width, y2: height }
+    const crop = region.object ? withMargin(region.object.box) : region.crop
+    const { x1, y1, x2, y2 } = crop ?? { x1: 0, y1: 0, x2: width, y2: height }
     const scale = cropSide / Math.max(x2 - x1, y2 - y1)
     canvas.width = Math.ceil(scale * (x2 - x1))
     canvas.height = Math.ceil(scale * (y2 - y1))
@@ -64,6 +79,13 @@ function newCutter(editing: Editing) {
     context.translate(-x1, -y1)
     context.rotate((-pose.angle * Math.PI) / 180)
     context.drawImage(bitmap, -pose.x, -pose.y, width, height)
+    if (!region.object?.outline) return
+    // A neighbour may lie within the same box, so the outline says which object is meant.
+    for (const { x, y } of region.object.outline) context.lineTo(x, y)
+    context.closePath()
+    context.strokeStyle = '#35c3ff'
+    context.lineWidth = 2 / scale
+    context.stroke()
   }
   return (canvas: HTMLCanvasElement, example: Example) => {
     const drawn = queue.then(() => draw(canvas, example))

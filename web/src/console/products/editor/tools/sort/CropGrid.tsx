@@ -4,7 +4,7 @@ import { regionLabel } from '../../../../../i18n/index.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { StripImage } from '../../../try/api.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
-import { mayPass } from './classes.ts'
+import { mayPass, placeOf } from './classes.ts'
 import { Crop, useCutter } from './Crop.tsx'
 import { texts } from './i18n/index.ts'
 import type { Example } from './useExamples.ts'
@@ -17,7 +17,7 @@ let lastImageNumber = 0
 /** Identifies an example. A file has no id before it has joined the collection, and its name may occur twice. */
 export function keyOf({ image, region }: Example): string {
   if (!imageNumbers.has(image)) imageNumbers.set(image, ++lastImageNumber)
-  return `${imageNumbers.get(image)} ${region.name}`
+  return `${imageNumbers.get(image)} ${placeOf(region)}`
 }
 
 interface Props {

@@ -1,6 +1,7 @@
 // The classes of a classifier, and the regions that get them. Pure functions. See ADR 0154.
 import type { Box, ClassLabel } from '../../../../../wire.gen.ts'
 import { cellsOf } from '../../grid.ts'
+import { finderOf, type FoundObject } from '../../objects/rules.ts'
 import { boundsOf, listAt, parseRecipe, shapesOf, textAt, toolPath } from '../../recipe.ts'
 import type { Outline, Recipe } from '../../recipe.ts'
 import { removeValue, setValue, valueAt } from '../../yamlEdit.ts'
@@ -16,14 +17,20 @@ export interface SortClass {
   pass?: boolean
 }
 
-/** A region, or one cell of a repeated region. */
+/** A region, one cell of a repeated region, or one of the objects for which a region stands. */
 export interface SortedRegion {
   name: string
   tool: string
   demand: string
   /** It is absent if the whole image is sorted. */
   crop?: Box
+  /** The box of an object is in px of its image, even if parts are located. */
+  object?: FoundObject
 }
+
+/** Tells apart the regions and objects of one image. */
+export const placeOf = ({ name, object }: SortedRegion) =>
+  object ? `${name} ${Object.values(object.box)}` : name
 
 const listPath = (tool: string) => [...toolPath(tool), 'sort']
 
@@ -39,13 +46,30 @@ function cropOf(outline: Outline): Box {
   return { x1, y1, x2, y2 }
 }
 
-/** The regions of all classifiers in a view. Mirrors testset.SortedRegions. */
-export function sortedRegions(recipe: Recipe, view: string): SortedRegion[] {
+/** The regions of all classifiers in a view. */
+export const sortedShapes = (recipe: Recipe, view: string) =>
+  shapesOf(recipe).filter((shape) => {
+    const tool = textAt(recipe, [...shape.path, 'tool'])
+    const own = textAt(recipe, [...(finderOf(recipe, shape) ?? shape).path, 'view'])
+    return valueAt(recipe, listPath(tool)) && ['', view].includes(own)
+  })
+
+/**
+ * What all classifiers sort in an image of a view. `objects` has that image's objects by the names of the regions that
+ * stand for them. Mirrors testset.SortedRegions.
+ */
+export function sortedRegions(
+  recipe: Recipe,
+  view: string,
+  objects: Record<string, FoundObject[] | undefined> = {},
+): SortedRegion[] {
   if (recipe.sort) return [{ name: 'image', tool: '', demand: '' }]
-  return shapesOf(recipe).flatMap((shape) => {
+  return sortedShapes(recipe, view).flatMap((shape) => {
     const of = (key: string) => textAt(recipe, [...shape.path, key])
-    if (!valueAt(recipe, listPath(of('tool'))) || !['', view].includes(of('view'))) return []
     const region = { name: of('name'), tool: of('tool'), demand: of('demand') }
+    if (shape.finder) {
+      return (objects[region.name] ?? []).map((object) => ({ ...region, object, crop: object.box }))
+    }
     if (!shape.repeat) return { ...region, crop: cropOf(shape) }
     return cellsOf(shape, shape.repeat).map((cell) => ({
       ...region,
@@ -59,8 +83,10 @@ export function sortedRegions(recipe: Recipe, view: string): SortedRegion[] {
 export const mayPass = ({ demand }: SortedRegion, { name, pass = false }: SortClass) =>
   demand ? demand === name : pass
 
-/** Whether the intersection over union exceeds testset.SamePlace. */
-function isSamePlace(a: Box, b: Box): boolean {
+/** Mirrors testset.SamePlace, which is an intersection over union. */
+const samePlace = 0.5
+
+function intersectionOverUnion(a: Box, b: Box): number {
   const area = ({ x1, y1, x2, y2 }: Box) => Math.max(x2 - x1, 0) * Math.max(y2 - y1, 0)
   const shared = area({
     x1: Math.max(a.x1, b.x1),
@@ -68,19 +94,40 @@ function isSamePlace(a: Box, b: Box): boolean {
     x2: Math.min(a.x2, b.x2),
     y2: Math.min(a.y2, b.y2),
   })
-  return shared > 0.5 * (area(a) + area(b) - shared)
+  return shared / (area(a) + area(b) - shared) || 0
 }
 
-/** A region's label. A label whose region has gone belongs to the region in its place, as it does on the node. */
-export const findLabel = (labels: ClassLabel[], region: SortedRegion, all: SortedRegion[]) =>
-  labels.find((it) => it.region === region.name) ??
-  labels.find(
-    (it) =>
-      region.crop &&
-      it.crop &&
-      isSamePlace(it.crop, region.crop) &&
-      !all.some(({ name }) => name === it.region),
+/** The one of several things whose crop overlaps a box most, if it lies in the same place. */
+export function bestMatch<T extends { crop?: Box | null }>(
+  candidates: T[],
+  box: Box,
+): T | undefined {
+  const overlap = ({ crop }: T) => (crop ? intersectionOverUnion(crop, box) : 0)
+  return candidates
+    .filter((it) => overlap(it) > samePlace)
+    .toSorted((a, b) => overlap(b) - overlap(a))
+    .at(0)
+}
+
+/**
+ * The label of a region or an object, found as on the node. A label whose region has gone belongs to the region in its
+ * place. An object's label belongs only to the object that it overlaps most, because slanted objects share their boxes.
+ */
+export function findLabel(labels: ClassLabel[], region: SortedRegion, all: SortedRegion[]) {
+  const hasGone = (label: ClassLabel) => !all.some(({ name }) => name === label.region)
+  if (region.object) {
+    const siblings = all.filter(({ name }) => name === region.name)
+    const own = labels
+      .filter((it) => it.region === region.name || (it.object && hasGone(it)))
+      .filter(({ crop }) => crop && bestMatch(siblings, crop) === region)
+    return bestMatch(own, region.object.box)
+  }
+  const fixed = labels.filter((it) => !it.object)
+  return (
+    fixed.find((it) => it.region === region.name) ??
+    (region.crop && bestMatch(fixed.filter(hasGone), region.crop))
   )
+}
 
 /**
  * Returns the classes to add for some names. Each gets a number above `last`, unless images still carry its name from

@@ -60,7 +60,7 @@ function SortSettings({ tool, path, region, addCheck }: ToolFormProps) {
       {!isMissing && (
         <Note tone="neutral">
           <p>{text.untaught}</p>
-          {!hasSurfaceCheck && !readOnly && (
+          {!hasSurfaceCheck && !readOnly && !region?.finder && (
             <button className="button-secondary" onClick={() => addCheck('surface')}>
               {text.addSurface}
             </button>

@@ -11,9 +11,11 @@ import { newJobID } from '../../../../teach/useTeaching.ts'
 import { useResource } from '../../../../ui/useResource.ts'
 import { toEdited, toForm } from '../../../try/api.ts'
 import { useEditing } from '../../context.ts'
+import { withMeasuredSizes } from '../../objects/rules.ts'
 import { cropsOf, millisecondsOf, modelOf, textAt } from '../../recipe.ts'
 import { withVersion } from '../../TeachDialog.tsx'
 import { setValue } from '../../yamlEdit.ts'
+import { bestMatch } from './classes.ts'
 import type { Example, Examples } from './useExamples.ts'
 
 /** The unfinished job of each model. The node goes on when the dialog closes, and Teach then finds that job again. */
@@ -70,10 +72,13 @@ export function useClassTeaching(tool: string, examples: Examples) {
       const report = taught.report!
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
       const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
-      change((now) => ({
-        ...withVersion(now, taught.model!, cropsOf(edit)[model]),
-        yaml: budget ? setValue(now.yaml, ['budget'], `${budget}ms`) : now.yaml,
-      }))
+      change((now) => {
+        const yaml = withMeasuredSizes(now.yaml, taught.yaml)
+        return {
+          ...withVersion(now, taught.model!, cropsOf(edit)[model]),
+          yaml: budget ? setValue(yaml, ['budget'], `${budget}ms`) : yaml,
+        }
+      })
       setOutcome({ taught, budget, state })
     })
   const stop = () =>
@@ -87,7 +92,10 @@ export function useClassTeaching(tool: string, examples: Examples) {
     share: done < total ? done / total : undefined,
     /** No class and no example has changed since teaching. */
     isCurrent: outcome?.state === state,
-    matches: (example: Example, taught: ClassExample) =>
-      taught.region === example.region.name && taught.item === idOf(example),
+    matches(example: Example, taught: ClassExample) {
+      if (taught.region !== example.region.name || taught.item !== idOf(example)) return false
+      const own = examples.all.flatMap((it) => (it.image === example.image ? it.region : []))
+      return !taught.object || bestMatch(own, taught.object)?.object === example.region.object
+    },
   }
 }

@@ -1,4 +1,4 @@
-// The examples of a classifier, which are the regions of the collection's images.
+// The examples of a classifier, which are the regions or the objects of the collection's images.
 import { useMemo, useState } from 'react'
 import { hasFullImage } from '../../../../../api/images.ts'
 import { call, longCall } from '../../../../../api/routes.ts'
@@ -9,15 +9,18 @@ import {
   hasOtherFault,
   setClasses,
 } from '../../../../collection/additions.ts'
-import { isForTeaching } from '../../../../collection/images.ts'
+import { actions, isForTeaching, labelOf } from '../../../../collection/images.ts'
 import { toForm, type StripImage, type TestImage } from '../../../try/api.ts'
 import { pathOf } from '../../../try/files.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
 import { useAnswer } from '../../../try/useAnswer.ts'
 import { useEditing } from '../../context.ts'
-import { toolsOf } from '../../recipe.ts'
+import { findersOf, toolOf } from '../../objects/rules.ts'
+import { textAt, toolsOf } from '../../recipe.ts'
 import { addClasses, classesOf, findLabel, folderClasses, maxClasses, mayPass } from './classes.ts'
-import { newClasses, sortedRegions, type SortClass, type SortedRegion } from './classes.ts'
+import { newClasses, placeOf, sortedRegions, sortedShapes } from './classes.ts'
+import type { SortClass, SortedRegion } from './classes.ts'
+import { useObjects } from './useObjects.ts'
 
 export interface Example {
   image: StripImage
@@ -32,7 +35,10 @@ export interface Example {
   wasUnsure: boolean
 }
 
-/** Class numbers by the names of regions. The number 0 removes a class. */
+/**
+ * Class numbers by place: see placeOf. The number 0 removes a class. The name of a region that stands for each object
+ * gives a class to all objects that have none of their own.
+ */
 type Numbers = Record<string, number>
 
 /**
@@ -57,6 +63,9 @@ function givenTo(image: StripImage, item: TestItem): Numbers {
   const earlier = sent.get(image)
   return { ...(earlier?.item === item && earlier.numbers), ...unsent.get(image) }
 }
+
+const numberIn = (numbers: Numbers, region: SortedRegion): number | undefined =>
+  numbers[placeOf(region)] ?? numbers[region.name]
 
 function markSent(image: StripImage, item: TestItem): void {
   sent.set(image, { item, numbers: givenTo(image, item) })
@@ -84,19 +93,26 @@ export function useExamples(tool: string) {
   const numbering = useAnswer(useMemo(() => askLast, [name]))
   const classes = classesOf(recipe, tool)
   const classesByTool = new Map(toolsOf(recipe).map((it) => [it, classesOf(recipe, it)]))
-  const onlySorts = [...classesByTool.values()].every((it) => it.length > 0)
+  const finderTools = findersOf(recipe).map((it) => toolOf(recipe, it))
+  const onlySorts = [...classesByTool].every(([it, own]) => own.length || finderTools.includes(it))
+  const objects = useObjects()
   const views = new Set(collection.images.map((it) => collection.itemOf(it).view))
   const regionsByView = new Map([...views].map((it) => [it, sortedRegions(recipe, it)]))
+  const regionsOf = (image: StripImage) => {
+    const { view } = collection.itemOf(image)
+    const found = objects.of(image)
+    return found ? sortedRegions(recipe, view, found.byRegion) : regionsByView.get(view)!
+  }
 
   /** An image's regions, including those of other classifiers. */
   const examplesOf = (image: StripImage): Example[] => {
     const item = collection.itemOf(image)
-    const regions = regionsByView.get(item.view)!
+    const regions = regionsOf(image)
     const given = givenTo(image, item)
     const isWanted = isForTeaching(item) || (Object.keys(given).length > 0 && !isReserved(item))
     const wasUnsure = unsure.includes('result' in image ? image.result : item.id)
     const own = regions.map((region) => {
-      const number = given[region.name] ?? findLabel(item.classes, region, regions)?.number
+      const number = numberIn(given, region) ?? findLabel(item.classes, region, regions)?.number
       const label = classesByTool.get(region.tool)?.find((it) => it.number === number)
       const reviewed = findLabel(item.proposedClasses, region, regions)?.number
       const proposed = classesByTool.get(region.tool)?.find((it) => it.number === reviewed)
@@ -109,17 +125,21 @@ export function useExamples(tool: string) {
     examplesOf(image).flatMap(({ region, label }): ClassLabel[] => {
       if (!label) return []
       const fails = !mayPass(region, label)
-      return [
-        { region: region.name, crop: region.crop!, name: label.name, number: label.number, fails },
-      ]
+      const place = { region: region.name, crop: region.crop!, object: Boolean(region.object) }
+      return [{ ...place, name: label.name, number: label.number, fails }]
     })
+  /** Whether the classes say all that the product can find in an image. */
+  const isCovered = (image: StripImage) => {
+    const { atBorder = 0, passes = true } = objects.of(image) ?? {}
+    return onlySorts && passes && atBorder === 0 && examplesOf(image).every((it) => it.label)
+  }
   const all = collection.images
     .flatMap(examplesOf)
     .filter(({ region }) => region.tool === tool)
     .toSorted((a, b) => Number(b.wasUnsure) - Number(a.wasUnsure))
 
-  const give = (image: StripImage, region: SortedRegion, number: number) => {
-    unsent.set(image, { ...unsent.get(image), [region.name]: number })
+  const give = (image: StripImage, place: string, number: number) => {
+    unsent.set(image, { ...unsent.get(image), [place]: number })
     setChanges((n) => n + 1)
   }
   /** Returns all classes afterwards, or nothing if they would be too many. */
@@ -133,15 +153,22 @@ export function useExamples(tool: string) {
     changeText((yaml) => addClasses(yaml, tool, added))
     return [...classes, ...added]
   }
+  const objectRegions = sortedShapes(recipe, collection.view).filter(
+    (it) => it.finder && toolOf(recipe, it) === tool,
+  )
   /** Adds images, and gives each file the class of its folder. Returns false if there are too many folders. */
   const addFolders = (images: TestImage[]) => {
     const folders = folderClasses(images.map((it) => ('file' in it ? pathOf(it.file) : '')))
     const known = add(folders.filter(Boolean))
     if (!known) return false
-    const regions = sortedRegions(recipe, collection.view).filter((it) => it.tool === tool)
+    // The objects of these images are not found yet, so their region gets the class.
+    const places = [
+      ...sortedRegions(recipe, collection.view).flatMap((it) => (it.tool === tool ? it.name : [])),
+      ...objectRegions.map(({ path }) => textAt(recipe, [...path, 'name'])),
+    ]
     for (const [i, image] of images.entries()) {
       const label = known.find((it) => it.name === folders[i])
-      if (label) for (const region of regions) give(image, region, label.number)
+      if (label) for (const place of places) give(image, place, label.number)
     }
     collection.add(images)
     collection.select([])
@@ -169,24 +196,39 @@ export function useExamples(tool: string) {
   const idOf = (image: StripImage) =>
     collection.itemOf(image).id || ('result' in image && collection.isStored ? image.result : '')
   const changeOf = (image: StripImage) => {
-    const changed = examplesOf(image).filter(({ region }) => region.name in unsent.get(image)!)
+    const own = examplesOf(image)
+    const regions = own.map(({ region }) => region)
+    const changed = own
+      .filter(({ region }) => numberIn(unsent.get(image)!, region) !== undefined)
+      .map(({ region, item, label }) => ({
+        region: region.name,
+        // The node replaces an object's label only if it gets that label's own box.
+        box: region.object && (findLabel(item.classes, region, regions)?.crop ?? region.crop),
+        number: label?.number ?? 0,
+      }))
     return {
-      classes: Object.fromEntries(changed.map((it) => [it.region.name, it.label?.number ?? 0])),
+      classes: Object.fromEntries(
+        changed.flatMap((it) => (it.box ? [] : [[it.region, it.number]])),
+      ),
+      objectClasses: changed.filter(({ box }) => box),
       use: isReserved(collection.itemOf(image)) ? undefined : ('IMAGE_USE_TEACHING' as const),
     }
+  }
+  /** The node cannot know that all objects of an image have a passing class, so the page tells it. */
+  const confirmGood = async (image: StripImage, reason: string) => {
+    const item = collection.itemOf(image)
+    const isGood = isCovered(image) && !labelsOf(image).some(({ fails }) => fails)
+    if (!objects.of(image) || !isGood || hasOtherFault(item) || labelOf(item) === 'good') return []
+    const body = { ...actions.good.change, items: [idOf(image)], by, reason }
+    return (await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body }))
+      .leftOut
   }
   /** Saves the classes. Returns the names of the parts that the node has left out, because they were judged bad. */
   const save = async (reason: string) => {
     const groups = new Map<string, StripImage[]>()
     for (const image of collection.images.filter((it) => unsent.has(it))) {
       if (!idOf(image)) {
-        setClasses(
-          name,
-          image,
-          labelsOf(image),
-          onlySorts && examplesOf(image).every((it) => it.label),
-          edit.yaml,
-        )
+        setClasses(name, image, labelsOf(image), isCovered(image), edit.yaml)
         markSent(image, collection.itemOf(image))
         continue
       }
@@ -200,7 +242,8 @@ export function useExamples(tool: string) {
     const leftOut: string[] = []
     for (const group of groups.values()) {
       while (group.length > 0) {
-        const images = group.splice(0, maxItems)
+        // A request with the classes of objects may name only one item.
+        const images = group.splice(0, objects.of(group[0]) ? 1 : maxItems)
         const body = {
           ...changeOf(images[0]),
           items: images.map(idOf),
@@ -213,15 +256,17 @@ export function useExamples(tool: string) {
           body,
         })
         leftOut.push(...done.leftOut)
+        if (done.leftOut.length === 0) leftOut.push(...(await confirmGood(images[0], reason)))
         for (const image of images) markSent(image, collection.itemOf(image))
       }
     }
     return leftOut
   }
   return {
-    ...{ all, classes, changes, numbering, give, add, addFolders, addRecorded },
+    ...{ all, classes, changes, numbering, objects, give, add, addFolders, addRecorded },
     save: (reason: string) => save(reason).finally(collection.reload),
     discard: () => collection.images.forEach((it) => unsent.delete(it)),
+    sortsObjects: objectRegions.length > 0,
     contradicted: contradictedFiles(name),
     hasUnsent: collection.images.some((it) => unsent.has(it)),
     countOf: ({ number }: SortClass) =>

@@ -5,7 +5,15 @@ export const en = {
       example: 'Tablets, pins or holes',
       where: 'Drag a box around the objects, with some background on every side.',
     },
+    objects: {
+      title: 'Several parts in one image',
+      example: 'Loose parts on a belt, each checked on its own',
+      where:
+        'Drag a box around the area in which the parts lie, with nothing but their background.',
+    },
   },
+  notFound: 'An object that is not found is not inspected. See that each part has its own outline.',
+  fragments: 'Anything smaller fails as a fragment, unless it is dust.',
   pack: {
     offer: 'For a blister: locate the pack, and repeat one pocket',
     title: 'The pockets of a pack',
@@ -44,4 +52,6 @@ export const en = {
   noGrey:
     'Without the objects’ grey levels, an empty pocket can be counted as an object. “Propose again” takes them from the template.',
   automatic: 'automatic',
+  minContrast: 'Difference from the background',
+  maxDust: 'Largest dust, px²',
 }

@@ -18,6 +18,9 @@ export const en = {
   title: (check: string) => `Classes of “${check}”`,
   images: 'Images of the classes',
   drop: 'Drop one folder for each class, or drop images and label them below.',
+  dropObjects: 'Drop images here. Each object that is found becomes one example below.',
+  atBorder: (n: number) => `Objects that are left out, because they reach the border: ${n}.`,
+  noObjects: (images: string) => `No whole object was found in these images: ${images}`,
   tooMany: (max: number) =>
     `Nothing was added, because a check has at most ${max} classes. Drop fewer folders.`,
   contradicted: (files: string) =>

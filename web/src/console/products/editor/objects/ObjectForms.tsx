@@ -1,0 +1,161 @@
+// The forms of a finder, and of the region that stands for each of its objects.
+import { useState } from 'react'
+import { useApp } from '../../../../app/context.ts'
+import { builtInLabel } from '../../../../i18n/index.ts'
+import { parseVerdict } from '../../../../state/item.ts'
+import { VerdictBadge } from '../../../../ui/badges.tsx'
+import type { RegionResult } from '../../../../wire.gen.ts'
+import { ErrorText, Field } from '../../../ui/layout.tsx'
+import { useTexts } from '../../../ui/useTexts.ts'
+import { CardPicture } from '../CheckCards.tsx'
+import { useEditing } from '../context.ts'
+import { FlagSetting, NumberSetting } from '../controls.tsx'
+import { fieldOf, listAt, modelOf, textAt, type Shape } from '../recipe.ts'
+import { cardsIn, toolPresets } from '../toolKinds.ts'
+import type { Bench } from '../useBench.ts'
+import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
+import { useTemplateObjects } from './find.ts'
+import { texts } from './i18n/index.ts'
+import { addObjectCheck, finderOf, ignoredBorders, setIgnoredBorders, toolOf } from './rules.ts'
+import './style.css'
+
+/** The cards whose checks can judge an object. */
+const objectCards = ['surface', 'kind', 'model']
+
+/** So many objects have a badge in the panel. All are drawn on the image. */
+const maxListed = 12
+
+/** Asks what to check on each object of the selected finder, and adds that check. */
+export function ObjectQuestion({ bench }: { bench: Bench }) {
+  const { language } = useApp()
+  const text = useTexts(texts)
+  const { recipe, models, changeText } = useEditing()
+  const finder = bench.selected!
+  const { objects, pending, error } = useTemplateObjects(finder)
+  const add = (card: string) => {
+    const preset = toolPresets.find(({ name }) => name === card)!
+    const taken = models.map(({ ref }) => ref.name)
+    changeText((yaml) => addObjectCheck(yaml, finder, preset, objects ?? [], taken))
+    bench.select(fieldOf(['regions', listAt(recipe, ['regions']).length]))
+  }
+  return (
+    <div className="object-question" role="group" aria-label={text.question}>
+      <p role="status">{objects ? text.found(objects.length) : text.finding}</p>
+      <ErrorText error={error} />
+      <b>{text.question}</b>
+      {cardsIn(language)
+        .filter(({ name }) => objectCards.includes(name))
+        .map(({ name, picture, title, example }) => (
+          <button key={name} disabled={pending} onClick={() => add(name)}>
+            <CardPicture picture={picture} />
+            <b>{title}</b> <span className="muted">{example}</span>
+          </button>
+        ))}
+    </div>
+  )
+}
+
+/** Lets an ordinary count or a detector hand its objects on to a second check. */
+export function ObjectOffer({ bench }: { bench: Bench }) {
+  const text = useTexts(texts)
+  const { recipe, models } = useEditing()
+  const [isOpen, setOpen] = useState(false)
+  const model = modelOf(recipe, bench.tool).split('@')[0]
+  const isDetector = models.some(({ ref, task }) => ref.name === model && task === 'detect')
+  const isCount = valueAt(recipe, ['tools', bench.tool, 'count'])
+  if (!(isCount || isDetector) || bench.selected!.repeat) return null
+  if (isOpen) return <ObjectQuestion bench={bench} />
+  return (
+    <button className="button-secondary" onClick={() => setOpen(true)}>
+      {text.offer}
+    </button>
+  )
+}
+
+/** The settings of a region that stands for each object, as far as they decide what passes. */
+export function ObjectSettings({ region }: { region: Shape }) {
+  const text = useTexts(texts)
+  const { recipe, changeText } = useEditing()
+  const each = [...region.path, 'each']
+  const least = [...each, 'min']
+  const { objects = [], pending } = useTemplateObjects(finderOf(recipe, region), region)
+  const sides = listAt(recipe, [...each, 'ignore_border']).map(String)
+  const chosen = Object.keys(ignoredBorders).find(
+    (it) => ignoredBorders[it].toSorted().join() === sides.toSorted().join(),
+  )
+  return (
+    <>
+      <div className="pair">
+        <NumberSetting label={text.max} path={[...each, 'max']} required />
+        <Field label={text.atBorder}>
+          <select
+            value={chosen ?? ''}
+            disabled={pending}
+            onChange={({ target: { value } }) =>
+              changeText((yaml) => setIgnoredBorders(yaml, each, ignoredBorders[value], objects))
+            }
+          >
+            {!chosen && <option value="">{text.otherBorders}</option>}
+            {Object.keys(ignoredBorders).map((it) => (
+              <option key={it} value={it}>
+                {text.borders[it]}
+              </option>
+            ))}
+          </select>
+        </Field>
+      </div>
+      {sides.length > 0 && <p className="muted">{text.ignoredHint}</p>}
+      <label className="check">
+        <input
+          type="checkbox"
+          checked={textAt(recipe, least) === '0'}
+          onChange={({ target: { checked } }) =>
+            changeText((yaml) => (checked ? setValue(yaml, least, 0) : removeValue(yaml, least)))
+          }
+        />
+        {text.nonePasses}
+      </label>
+    </>
+  )
+}
+
+/** The settings of such a region that few people need. */
+export function CropSettings({ region }: { region: Shape }) {
+  const text = useTexts(texts)
+  const { recipe } = useEditing()
+  const at = (key: string) => [...region.path, 'each', key]
+  const finder = finderOf(recipe, region)
+  const isCounted = finder && valueAt(recipe, ['tools', toolOf(recipe, finder), 'count'])
+  return (
+    <>
+      <div className="pair">
+        <NumberSetting label={text.min} path={at('min')} placeholder="1" />
+        <NumberSetting label={text.margin} path={at('margin_px')} placeholder="0" />
+        {listAt(recipe, at('ignore_border')).length > 0 && (
+          <NumberSetting label={text.maxLength} path={at('max_length_px')} required />
+        )}
+      </div>
+      {!!isCounted && <FlagSetting label={text.upright} path={at('upright')} />}
+    </>
+  )
+}
+
+/** The verdict of each object. Those that do not pass come first. */
+export function ObjectVerdicts({ result: { objects } }: { result: RegionResult }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const passes = ({ verdict }: { verdict: string }) => Number(parseVerdict(verdict) === 'PASS')
+  const listed = objects.toSorted((a, b) => passes(a) - passes(b)).slice(0, maxListed)
+  return (
+    <ul className="object-verdicts" aria-label={text.objects}>
+      {listed.map(({ number, verdict, class: found }) => (
+        <li key={number} data-verdict={parseVerdict(verdict)}>
+          <VerdictBadge verdict={parseVerdict(verdict)}>
+            {`${number} ${found ? builtInLabel(found, t) : t.verdicts[parseVerdict(verdict)]}`}
+          </VerdictBadge>
+        </li>
+      ))}
+      {objects.length > maxListed && <li>{text.more(objects.length - maxListed)}</li>}
+    </ul>
+  )
+}

@@ -1,0 +1,31 @@
+import { byValue, count } from '../../../../../i18n/helpers.ts'
+
+export const en = {
+  finding: 'Finding the objects…',
+  found: (n: number) => `The image shows ${count(n, 'whole object')}.`,
+  question: 'What do you want to check on each object?',
+  offer: 'Add a check of each object',
+  toChoose: (finders: string) => `Choose what to check on each object of: ${finders}`,
+  eachObject: 'each object',
+  finds: 'finds the objects',
+  objects: 'Objects',
+  more: (n: number) => `and ${n} more`,
+  teachIntro:
+    'Give images that together show 20 or more good objects. Each object that lies free is taught. In a bad image, you then mark the bad objects.',
+  leftOut: (n: number) => `Objects that were left out: ${n}`,
+  max: 'Most objects',
+  min: 'Fewest objects',
+  nonePasses: 'An image without objects may pass',
+  atBorder: 'Objects at the border',
+  borders: byValue({
+    none: 'Ask a person',
+    sides: 'Ignore left, right',
+    ends: 'Ignore top, bottom',
+    all: 'Ignore all',
+  }),
+  otherBorders: 'Ignore some',
+  ignoredHint: 'Ignore them only if the next image shows them whole, as on a belt.',
+  margin: 'Margin around each, px',
+  maxLength: 'Longest good object, px',
+  upright: 'Turn long objects upright',
+}

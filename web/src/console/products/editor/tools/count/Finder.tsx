@@ -1,0 +1,49 @@
+// The form of a count that only finds objects for another check.
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { NumberSetting } from '../../controls.tsx'
+import { isProposed } from '../../proposal.ts'
+import { keysAt, listAt, parseRecipe, toolsOf } from '../../recipe.ts'
+import type { ToolFormProps } from '../../toolKinds.ts'
+import { removeValue, type Path } from '../../yamlEdit.ts'
+import { texts } from './i18n/index.ts'
+
+export function FinderSettings({ path }: ToolFormProps) {
+  const text = useTexts(texts)
+  const smallest = [...path, 'count', 'min_area_px']
+  return <NumberSetting label={text.minArea} hint={text.fragments} path={smallest} required />
+}
+
+export function FinderSegmentation({ path }: ToolFormProps) {
+  const text = useTexts(texts)
+  const { recipe } = useEditing()
+  const at = (...keys: Path) => [...path, 'count', ...keys]
+  const hasGrey = listAt(recipe, at('grey')).length > 0
+  return (
+    <div className="pair">
+      <NumberSetting
+        label={text.minContrast}
+        path={at('min_contrast')}
+        placeholder={text.automatic}
+      />
+      <NumberSetting label={text.maxDust} path={at('max_dust_px')} placeholder={text.automatic} />
+      {hasGrey && <NumberSetting label={text.darkest} path={at('grey', 0)} required />}
+      {hasGrey && <NumberSetting label={text.brightest} path={at('grey', 1)} required />}
+    </div>
+  )
+}
+
+/**
+ * Removes the proposed image limits of a product whose only tool is a finder. The mean brightness depends on the number
+ * of objects, so these limits would stop a healthy line. The finder watches the background instead.
+ */
+export function withoutImageLimits(yaml: string): string {
+  const recipe = parseRecipe(yaml)!
+  if (toolsOf(recipe).length > 1) return yaml
+  return keysAt(recipe, ['image', 'proposed'])
+    .filter((key) => isProposed(recipe, ['image', key]))
+    .reduce(
+      (text, key) => removeValue(removeValue(text, ['image', key]), ['image', 'proposed', key]),
+      yaml,
+    )
+}
