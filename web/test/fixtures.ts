@@ -20,6 +20,7 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   tool: '',
   templateBox: null,
   count: null,
+  object: 0,
   ...overrides,
 })
 

@@ -35,7 +35,7 @@ export function FinderSegmentation({ path }: ToolFormProps) {
 
 /**
  * Removes the proposed image limits of a product whose only tool is a finder. The mean brightness depends on the number
- * of objects, so these limits would stop a healthy line. The finder watches the background instead.
+ * of objects, so these limits would stop a healthy line. The finder's own grey levels watch the light instead.
  */
 export function withoutImageLimits(yaml: string): string {
   const recipe = parseRecipe(yaml)!
