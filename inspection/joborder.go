@@ -69,6 +69,29 @@ func (o *JobOrder) KeepRecipe(earlier []JobOrder) error {
 	return nil
 }
 
+// EarlierExpiry is an expiry date that a later job order for the same lot has corrected.
+type EarlierExpiry struct {
+	// Order is the last order that stated the date.
+	Order JobOrder
+	// PassedParts counts the parts that have passed while the date was demanded. It is nil if they were not counted.
+	PassedParts *int
+}
+
+// Corrects returns the other expiry dates that earlier orders have stated for o's lot, the latest first. `orders` lists
+// the station's orders, latest first. An order for another product or recipe is about another lot of the same name.
+func (o JobOrder) Corrects(orders []JobOrder) (corrected []EarlierExpiry) {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	named := map[string]bool{}
+	for _, e := range orders {
+		isSameLot := e.Lot == o.Lot && !differ(e.Product, o.Product) && !differ(e.Recipe, o.Recipe)
+		if e.Count < o.Count && isSameLot && differ(e.Expiry, o.Expiry) && !named[e.Expiry] {
+			named[e.Expiry] = true
+			corrected = append(corrected, EarlierExpiry{Order: e})
+		}
+	}
+	return corrected
+}
+
 // OrderAt returns the job order that was in effect when an image was taken. The station's orders must be sorted newest
 // first. The argument `stated` is the recipe named by the frame or its camera, if any.
 //

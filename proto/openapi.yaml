@@ -7250,7 +7250,7 @@ paths:
     post:
       tags:
         - TestSets
-      description: Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+      description: Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out. An image of a production part that did not pass becomes good only through a request for that one image, and is left out of others.
       operationId: updateTestItems
       parameters:
         - name: name
@@ -9585,7 +9585,7 @@ components:
           description: A UUID that stays the same from raising to clearing.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged or low_yield. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield or expiry_corrected. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -9644,7 +9644,7 @@ components:
       properties:
         kind:
           type: string
-          description: The kind of alarm, as in Alarm.kind. The kinds challenge_overdue and challenge_failed cannot be configured.
+          description: The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed and expiry_corrected cannot be configured.
         line:
           type: string
           description: The line and station to which the rule applies. Empty means all. If several rules match, the most specific one wins.
@@ -10941,6 +10941,47 @@ components:
         - granted
         - claim
         - result
+    ClassChange:
+      type: object
+      properties:
+        region:
+          type: string
+        object:
+          type: integer
+          description: The object's number within the region, or 0 if the region itself has the class.
+          format: int32
+        before:
+          type: string
+          description: The names of the two classes. Either can be "unsure".
+        after:
+          type: string
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: Where the region or the object lies, in pixels of the frame.
+          nullable: true
+      description: A region or an object that gets another class. A class that was only renamed keeps its number, and is no change.
+      required:
+        - region
+        - object
+        - before
+        - after
+        - box
+    ClassCounts:
+      type: object
+      properties:
+        regions:
+          type: integer
+          description: The number of regions or objects that have the class.
+          format: int64
+        images:
+          type: integer
+          description: The number of images that have at least one such region or object. A group has only one view, so this is also the number of parts.
+          format: int64
+      description: How often a classifier gave one class. If an operator has given another class, that class counts instead.
+      required:
+        - regions
+        - images
     ClassExample:
       type: object
       properties:
@@ -11240,6 +11281,9 @@ components:
           items:
             $ref: '#/components/schemas/Box'
           description: The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box.
+        notPassed:
+          type: boolean
+          description: True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly.
       required:
         - item
         - outcome
@@ -11251,6 +11295,7 @@ components:
         - reason
         - misclassified
         - marks
+        - notPassed
     CollectionSummary:
       type: object
       properties:
@@ -12274,6 +12319,19 @@ components:
         - DRAFT_STATE_RELEASED
         - DRAFT_STATE_DISCARDED
       type: string
+    EarlierExpiry:
+      type: object
+      properties:
+        expiry:
+          type: string
+          description: The date, such as 2029-01-31.
+        passedParts:
+          type: integer
+          description: The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the database could not count them in time. Frames that are still on their way to the database are not counted.
+          format: int64
+      description: An expiry date that a later job order has corrected.
+      required:
+        - expiry
     Edge:
       type: object
       properties:
@@ -15695,6 +15753,10 @@ components:
           type: integer
           description: The number of inspections that cleared an earlier defect, although the part was not repaired.
           format: int64
+        freedBad:
+          type: integer
+          description: The number of inspections that stopped a part which an operator then passed, and which was found to be bad later. None of them is in `escaped`, so the sum of both fields is the number of bad parts that passed.
+          format: int64
       description: Counts the inspections of parts. An inspection is counted once it is complete or has timed out.
       required:
         - pass
@@ -15706,6 +15768,7 @@ components:
         - firstGood
         - escaped
         - retested
+        - freedBad
     PartDefect:
       type: object
       properties:
@@ -17396,7 +17459,7 @@ components:
         draft:
           allOf:
             - $ref: '#/components/schemas/Judgement'
-          description: The inspection results with the change (draft) and without it (baseline). Either is absent if that inspection gave no result. If the frames were selected by a filter, a PASS result contains only verdict, source and timings.
+          description: The inspection results with the change (draft) and without it (baseline). Either is absent if that inspection gave no result. If the frames were selected by a filter, a PASS result may contain only verdict, source, timings and classes.
           nullable: true
         baseline:
           allOf:
@@ -17420,6 +17483,11 @@ components:
         imagePath:
           type: string
           description: Where the HTTP API serves the image, such as /v1/results/ID/image. Empty if it is missing.
+        classChanges:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassChange'
+          description: The regions and objects to which `draft` gives another class than `baseline`.
       required:
         - name
         - result
@@ -17435,10 +17503,11 @@ components:
         - problem
         - node
         - imagePath
+        - classChanges
     ReplayImageState:
       description: |-
         - `REPLAY_IMAGE_STATE_OPEN`: Not judged yet.
-        - `REPLAY_IMAGE_STATE_SAME`: The verdict is the same with and without the change, or there is no active recipe to compare with.
+        - `REPLAY_IMAGE_STATE_SAME`: The verdict and the classes are the same with and without the change, or there is no active recipe to compare with.
         - `REPLAY_IMAGE_STATE_MISSING`: The image is gone, or was never kept.
         - `REPLAY_IMAGE_STATE_UNJUDGED`: The image may still exist, but its node was unreachable or judging failed.
       enum:
@@ -17503,6 +17572,7 @@ components:
           format: int32
         changed:
           type: integer
+          description: The number of images that get another verdict or another class.
           format: int32
         lost:
           type: integer
@@ -17526,6 +17596,10 @@ components:
           type: integer
           description: The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
           format: int32
+        changedClassOnly:
+          type: integer
+          description: How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
+          format: int32
       description: The outcome of a replay. All counts are numbers of images.
       required:
         - images
@@ -17539,6 +17613,7 @@ components:
         - draftLatency
         - baselineLatency
         - fittedImages
+        - changedClassOnly
     ReplayScore:
       type: object
       properties:
@@ -18419,8 +18494,14 @@ components:
       properties:
         job:
           $ref: '#/components/schemas/JobOrder'
+        earlierExpiries:
+          type: array
+          items:
+            $ref: '#/components/schemas/EarlierExpiry'
+          description: The other expiry dates that the station's earlier orders have stated for this lot, the latest first. Each date with which parts have passed also raises the alarm expiry_corrected, once.
       required:
         - job
+        - earlierExpiries
     SetPlcPortsRequest:
       type: object
       properties:
@@ -19046,6 +19127,13 @@ components:
           type: integer
           description: The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
           format: int64
+        tool:
+          type: string
+          description: The tool whose classifier gave `class`. It is set only when grouping by part_class, and only if the recipe has tools.
+        sorted:
+          allOf:
+            - $ref: '#/components/schemas/ClassCounts'
+          description: How often a classifier gave `class`. It is set only when grouping by part_class.
       description: One row of a statistics report. The fields that identify the row depend on the request's `by`, and the others are absent.
       required:
         - from
@@ -20552,6 +20640,9 @@ components:
           description: The requester's name. With a credential, its name is recorded instead.
         reason:
           type: string
+        inBulk:
+          type: boolean
+          description: Set this if nobody has looked at each image, for example when changing all unlabelled images. It is implied if there are several items.
         classes:
           type: object
           additionalProperties:
@@ -20577,10 +20668,16 @@ components:
           type: array
           items:
             type: string
-          description: The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad.
+          description: The serials or ids of the images that did not get the label GOOD, because their parts were judged bad or did not pass. Nothing else about these images has changed either.
+        notPassed:
+          type: object
+          additionalProperties:
+            type: string
+          description: Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's id, and its value is the name in left_out.
       required:
         - updated
         - leftOut
+        - notPassed
     UploadModelForm:
       type: object
       properties:

@@ -1,6 +1,9 @@
 package stats
 
 import (
+	"slices"
+	"time"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
@@ -30,6 +33,9 @@ type Parts struct {
 	Escaped int64 `json:"escaped"`
 	// Retested counts the parts that had a reported defect, but then passed a repeat run without being repaired.
 	Retested int64 `json:"retested"`
+	// FreedBad counts the parts that were stopped, then passed by an operator, and later marked as bad. None of them is
+	// in Escaped.
+	FreedBad int64 `json:"freedBad"`
 }
 
 // Lost returns the number of first runs that the first-pass yield lacks.
@@ -39,6 +45,7 @@ func (p Parts) Lost() int64 { return p.FirstRuns - p.FirstPass }
 func (p *Parts) Counters() []*int64 {
 	return []*int64{
 		&p.Pass, &p.Review, &p.Fail, &p.Undetermined, &p.FirstRuns, &p.FirstPass, &p.FirstGood, &p.Escaped, &p.Retested,
+		&p.FreedBad,
 	}
 }
 
@@ -83,6 +90,48 @@ func StoppedFrames(run *trace.Run, overruled int64) int64 {
 		stopped -= int64(v.Frames[inspection.Pass])
 	}
 	return stopped
+}
+
+// FreedFrames takes those frames of a part that have dispositions, and checks whether operators had passed all of them
+// at the same time, although one of them fails now. If so, it returns how many of the frames would not have passed
+// without an operator. Otherwise it returns 0.
+//
+// Withdrawn dispositions are ignored, so a slip that an operator has undone does not count.
+func FreedFrames(reviewed []*inspection.Result) (stopped int64) {
+	var times []time.Time
+	fails := false
+	active := make([][]inspection.Disposition, len(reviewed))
+	for i, r := range reviewed {
+		stopped += oneIf(inspection.Effective(r.Judgements, r.Announced, nil).Verdict != inspection.Pass)
+		fails = fails || r.Effective.Verdict == inspection.Fail
+		active[i] = inspection.ActiveDispositions(r.Dispositions)
+		for _, d := range active[i] {
+			if d.Kind == inspection.JudgedGood || d.Kind == inspection.FalseCall {
+				times = append(times, d.At)
+			}
+		}
+	}
+	// Only the clock orders the dispositions of different frames. Those of one request have the same time, and are
+	// applied together.
+	allPassAt := func(at time.Time) bool {
+		for i, r := range reviewed {
+			ds := active[i]
+			if later := slices.IndexFunc(ds, func(d inspection.Disposition) bool { return d.At.After(at) }); later >= 0 {
+				ds = ds[:later]
+			}
+			if inspection.Effective(r.Judgements, r.Announced, ds).Verdict != inspection.Pass {
+				return false
+			}
+		}
+		return true
+	}
+	return stopped * oneIf(fails && slices.ContainsFunc(times, allPassAt))
+}
+
+// CountFreedBad returns what one run of a part adds to Parts.FreedBad. The argument `overruled` is as in [CountPart],
+// and `freed` is the result of [FreedFrames]. The part never passed if a further frame has stopped it.
+func CountFreedBad(run *trace.Run, overruled, freed int64) int64 {
+	return CountPart(run, overruled).Fail * oneIf(run.Complete && freed > 0 && freed == StoppedFrames(run, overruled))
 }
 
 func oneIf(b bool) int64 {

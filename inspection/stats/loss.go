@@ -30,7 +30,7 @@ const (
 // These values select parts by an operator's decision when lost parts are listed. No part is counted under them.
 const (
 	GoodStopped Loss = "good_stopped" // The part is in Parts.FirstGood, but not in Parts.FirstPass.
-	BadPassed   Loss = "bad_passed"   // The part is in Parts.Escaped.
+	BadPassed   Loss = "bad_passed"   // The part is in Parts.Escaped or in Parts.FreedBad.
 )
 
 // unnamedClass is the class of a defect that a taught model has found but cannot name.

@@ -26,10 +26,13 @@ const (
 	ByReason      Dimension = "reason"
 	// ByNamedReason is like ByReason, but counts a part under its [NamedLoss] if it has one.
 	ByNamedReason Dimension = "named_reason"
+	// ByPartClass counts only the classes that classifiers have given. ByClass, in contrast, is about defects.
+	ByPartClass Dimension = "part_class"
 )
 
 var dimensions = []Dimension{
 	"", ByQuarterHour, ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation, ByReason, ByNamedReason,
+	ByPartClass,
 }
 
 // IsTime reports whether the dimension's groups are periods of time.
@@ -54,7 +57,8 @@ func (q Query) Validate() error {
 	switch {
 	case !slices.Contains(dimensions, q.By):
 		return fmt.Errorf(
-			"%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, location, reason or named_reason",
+			"%w: by %q: use hour, quarter_hour, day, lot, line, station, recipe, class, part_class, location, "+
+				"reason or named_reason",
 			inspection.ErrInvalid,
 			q.By,
 		)
@@ -78,6 +82,7 @@ type Key struct {
 	Station   string `json:"station,omitempty"`
 	Recipe    string `json:"recipe,omitempty"`
 	Lot       string `json:"lot,omitempty"`
+	Tool      string `json:"tool,omitempty"` // the tool whose classifier gave Class
 	Class     string `json:"class,omitempty"`
 	Code      string `json:"code,omitempty"`
 	Region    string `json:"region,omitempty"` // the region in which Value was measured
@@ -99,6 +104,7 @@ type Sum struct {
 	Defects     Outcomes
 	Answers     AnswerBin
 	Lost        int64 // Lost counts the first runs that were lost for Reason.
+	Sorted      ClassCounts
 }
 
 // Sums are a store's answer to a Query.
@@ -165,6 +171,15 @@ type Group struct {
 	Limits *Limits `json:"limits,omitempty"` // the control limits for FailedShare; nil if there are no parts
 	// Lost counts the first runs that were lost for Reason. It is set only when grouping by a reason.
 	Lost int64 `json:"lost,omitempty"`
+	// Sorted says how often a classifier gave Class. It is set only when grouping ByPartClass.
+	Sorted ClassCounts `json:"sorted,omitzero"`
+}
+
+func (g *Group) add(s *Sum) {
+	g.Figures.add(s)
+	g.Lost += s.Lost
+	g.Sorted.Regions += s.Sorted.Regions
+	g.Sorted.Images += s.Sorted.Images
 }
 
 // Report is the answer of GET /v1/stats. Its times are in the plant's zone.
@@ -226,11 +241,10 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		g.From = c.local(earlier(g.From, first))
 		g.To = c.local(later(g.To, end))
 		g.add(s)
-		g.Lost += s.Lost
 	}
-	if q.By.IsReason() {
-		// A reason keeps its row after its last part has left it, for example when a decision is withdrawn.
-		r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost <= 0 })
+	if q.By.IsReason() || q.By == ByPartClass {
+		// A reason or a class keeps its row after its last part has left it, for example when a decision is withdrawn.
+		r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost+g.Sorted.Regions <= 0 })
 	}
 	r.Total.derive()
 	for _, g := range r.Groups {
@@ -263,6 +277,11 @@ func (by Dimension) compare(a, b *Group) int {
 		order = cmp.Compare(b.Called+b.Defects.Missed, a.Called+a.Defects.Missed)
 	case ByReason, ByNamedReason:
 		order = cmp.Or(cmp.Compare(b.Lost, a.Lost), cmp.Compare(a.Reason, b.Reason))
+	case ByPartClass:
+		order = cmp.Or(
+			slices.Compare([]string{a.Recipe, a.Tool, a.View}, []string{b.Recipe, b.Tool, b.View}),
+			cmp.Compare(b.Sorted.Regions, a.Sorted.Regions),
+		)
 	case ByLine, ByStation, ByRecipe:
 	}
 	names := func(k Key) []string {

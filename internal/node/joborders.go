@@ -134,3 +134,11 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 func (j *jobOrders) OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error) {
 	return j.store.JobOrdersOf(ctx, line, station, limit)
 }
+
+// ReportEarlierExpiries implements server.JobOrders.
+func (j *jobOrders) ReportEarlierExpiries(
+	ctx context.Context,
+	o inspection.JobOrder,
+) ([]inspection.EarlierExpiry, error) {
+	return j.store.ReportEarlierExpiries(ctx, o)
+}

@@ -54,6 +54,10 @@ func (o *fakeJobOrders) OrdersOf(_ context.Context, _, _ string, limit int) ([]i
 	return all[:min(limit, len(all))], nil
 }
 
+func (*fakeJobOrders) ReportEarlierExpiries(context.Context, inspection.JobOrder) ([]inspection.EarlierExpiry, error) {
+	return nil, nil
+}
+
 func TestJobOrdersOverHTTP(t *testing.T) {
 	ts := startServer(t, nil)
 	const path = "/v1/job?line=l1&station=s1"

@@ -14,6 +14,7 @@ var hotTables = []string{
 	"last_requests",
 	"result_counts",
 	"revision_counter",
+	"stats_classes",
 	"stats_defects",
 	"stats_locations",
 	"stats_losses",

@@ -43,6 +43,7 @@ var nodeColumns = map[string]string{
 	"stats_defects":     "node",
 	"stats_locations":   "node",
 	"stats_losses":      "node",
+	"stats_classes":     "node",
 	"stats_lighting":    "node",
 	"stats_answers":     "node",
 }

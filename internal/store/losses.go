@@ -63,8 +63,8 @@ func (s *filterSQL) selectLoss(reason stats.Loss, named bool) (keep func(*runRow
 		return func(run *runRow) bool { return run.stored.FirstGood > run.stored.FirstPass }
 	}
 	if reason == stats.BadPassed {
-		s.terms = append(s.terms, rowByRow("p.overruled < 0 AND p.loss <> 'held'"))
-		return func(run *runRow) bool { return run.stored.Escaped > 0 }
+		s.terms = append(s.terms, rowByRow("(p.overruled < 0 AND p.loss <> 'held' OR p.freed > 0)"))
+		return func(run *runRow) bool { return run.stored.Escaped+run.stored.FreedBad > 0 }
 	}
 	const (
 		text   = "CAST(%[1]s AS TEXT)"

@@ -23,6 +23,8 @@ type runRow struct {
 	supersededBy int64
 	// overruled is the net number of frames that dispositions have turned into PASS. Only flushStats writes it.
 	overruled int64
+	// freed is the stats.FreedFrames of the run. Only flushStats writes it.
+	freed int64
 	// frameLoss is the stats.FirstLoss of the run's frames. It is kept in the row, so that a commit reads no other frame.
 	// An operator's name may follow the reason, here and in loss: see unpackLoss.
 	frameLoss stats.Loss
@@ -79,6 +81,7 @@ func (p *storedRun) columns() []Column {
 		{"p.superseded_by", &p.supersededBy},
 		{"p.serial_in_doubt", &p.SerialInDoubt},
 		{"p.overruled", &p.overruled},
+		{"p.freed", &p.freed},
 		{"p.frame_loss", &p.frameLoss},
 		{"p.loss", &p.loss},
 		{"p.carrier", &p.Carrier},

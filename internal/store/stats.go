@@ -34,6 +34,9 @@ var (
 	lossStats     = newStatsTable("stats_losses", []string{"reason"}, func(s *stats.Sum) []Column {
 		return []Column{{"lost", &s.Lost}}
 	})
+	classStats = newStatsTable("stats_classes", []string{"tool", "view", "class"}, func(s *stats.Sum) []Column {
+		return []Column{{"regions", &s.Sorted.Regions}, {"images", &s.Sorted.Images}}
+	})
 	// lightingStats is read as a list of events, and is in no report.
 	lightingStats = &statsTable{
 		name:         "stats_lighting",
@@ -53,6 +56,7 @@ func partCounters(p *stats.Parts) []Column {
 		{"first_good", &p.FirstGood},
 		{"escaped", &p.Escaped},
 		{"retested", &p.Retested},
+		{"freed_bad", &p.FreedBad},
 	}
 }
 
@@ -102,7 +106,7 @@ type statsKey struct {
 }
 
 // statsDelta contains the amount to add to each counter column of one statistics row.
-type statsDelta [9]int64
+type statsDelta [10]int64
 
 // statsDeltas collects counter changes until they are written to the statistics tables. The zero value is ready to use.
 type statsDeltas map[statsKey]statsDelta
@@ -124,15 +128,19 @@ func (ds *statsDeltas) merge(other statsDeltas, sign int64) {
 	}
 }
 
-// addDefects counts the defects of a fully loaded result.
-func (ds *statsDeltas) addDefects(r *resultRow) {
+// addResult counts the classes and the defects of a fully loaded result.
+func (ds *statsDeltas) addResult(r *resultRow) {
 	if r.Frame.Simulated || r.duplicate || r.IsChallengePart {
 		return
+	}
+	scope := frameScope(&r.Frame, r.Received)
+	for c, regions := range stats.Classes(&r.Result) {
+		keys := [4]any{keyText(c.Tool), keyText(r.Frame.View), keyText(c.Class)}
+		ds.add(statsKey{classStats, scope, keys}, 1, statsDelta{regions, 1})
 	}
 	for _, d := range stats.Defects(&r.Result) {
 		var delta statsDelta
 		delta[d.Outcome] = 1
-		scope := frameScope(&r.Frame, r.Received)
 		class := keyText(d.Class)
 		ds.add(statsKey{defectStats, scope, [4]any{class, packCode(d)}}, 1, delta)
 		if cell, ok := d.Cell(r.Image); ok {

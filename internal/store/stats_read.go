@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,12 +20,17 @@ const (
 	maxLocations = 500
 )
 
+// groupOnlyTables are read only for one dimension, and add nothing to a report's total.
+var groupOnlyTables = []*statsTable{locationStats, lossStats, classStats}
+
 // groupColumns returns the table's GROUP BY columns for a report. It returns nil if the table contributes only to the
 // report's total.
 func (table *statsTable) groupColumns(by stats.Dimension) []string {
 	switch {
 	case table == locationStats:
 		return append([]string{"line", "station", "recipe"}, table.keys...)
+	case table == classStats:
+		return append([]string{"recipe"}, table.keys...)
 	case by == stats.ByClass && table == defectStats, table == lossStats:
 		return table.keys
 	case by == stats.ByLine, by == stats.ByRecipe, by == stats.ByLot && table != answerStats:
@@ -49,6 +55,9 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	}
 	if q.By.IsReason() {
 		tables = append(tables, lossStats)
+	}
+	if q.By == stats.ByPartClass {
+		tables = append(tables, classStats)
 	}
 	var reads readBatch
 	tooMany := false
@@ -78,7 +87,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 // query selects the table's sums for a report.
 func (table *statsTable) query(q stats.Query) Query[stats.Sum] {
 	groups := table.groupColumns(q.By)
-	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationStats || table == lossStats}
+	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: slices.Contains(groupOnlyTables, table)}
 	if table == answerStats {
 		groups = append(groups, table.keys...)
 	}
@@ -138,6 +147,7 @@ func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []Colum
 		"station":    &s.Station,
 		"recipe":     &s.Recipe,
 		"lot":        &s.Lot,
+		"tool":       &s.Tool,
 		"class":      &s.Class,
 		"code":       &s.Code,
 		"view":       &s.View,

@@ -32,11 +32,11 @@ type partCount struct {
 type partChange struct{ before, after partCount }
 
 func (run *runRow) count() partCount {
-	return partCount{
-		statsScope{stepOf(run.First), run.Line, run.Station, run.Recipe, run.Lot},
-		stats.CountPart(&run.Run, run.overruled),
-		run.loss,
+	parts := stats.CountPart(&run.Run, run.overruled)
+	if run.freed > 0 {
+		parts.FreedBad = stats.CountFreedBad(&run.Run, run.overruled, run.freed)
 	}
+	return partCount{statsScope{stepOf(run.First), run.Line, run.Station, run.Recipe, run.Lot}, parts, run.loss}
 }
 
 func (ds *statsDeltas) addPart(c partCount, sign int64) {
@@ -53,11 +53,11 @@ func (ds *statsDeltas) addPart(c partCount, sign int64) {
 	}
 }
 
-// countNewFrame adds the defects of a newly inserted result to the statistics. It is cheaper than trackResult, because
-// the result does not have to be read again at the end of the transaction.
+// countNewFrame adds a newly inserted result to the statistics. It is cheaper than trackResult, because the
+// result does not have to be read again at the end of the transaction.
 func (s *statsTracker) countNewFrame(it *preparedEntry, received int64, duplicate bool) {
 	if it.Judgement != nil {
-		s.deltas.addDefects(&resultRow{
+		s.deltas.addResult(&resultRow{
 			duplicate: duplicate,
 			Result: inspection.Result{
 				Frame:      *it.Frame,
@@ -79,7 +79,7 @@ func (s *statsTracker) trackResult(r *resultRow) {
 		s.results = map[int64]statsDeltas{}
 	}
 	var before statsDeltas
-	before.addDefects(r)
+	before.addResult(r)
 	s.results[r.n] = before
 }
 
@@ -138,7 +138,7 @@ func (t *Tx) recountResults() error {
 	for _, r := range rs {
 		var change statsDeltas
 		change.merge(s.results[r.n], -1)
-		change.addDefects(r)
+		change.addResult(r)
 		s.deltas.merge(change, 1)
 		if change.called() == 0 {
 			s.renamed.merge(change, 1)
@@ -151,7 +151,8 @@ func (t *Tx) recountResults() error {
 }
 
 // updateOverruled recomputes the "overruled" column for the part in row n. The column is the net number of the part's
-// frames that operators changed to PASS. It also updates the run's reason, which an operator may have named.
+// frames that operators changed to PASS. It also updates the column "freed", and the run's reason, which an operator
+// may have named.
 func (t *Tx) updateOverruled(n int64) error {
 	run, err := runByNumber(n).First(t.ctx, t)
 	if err != nil || run == nil { // The part may have been deleted because of its age.
@@ -164,19 +165,23 @@ func (t *Tx) updateOverruled(n int64) error {
 		return err
 	}
 	var overruled int64
+	var reviewed []*inspection.Result
 	frameLoss := run.frameLoss
 	for _, r := range rs {
+		reviewed = append(reviewed, &r.Result)
 		overruled += stats.Overruled(&r.Result)
 		run.noteLoss(&r.Result)
 	}
 	run.nameLoss(rs)
-	if overruled == run.overruled && frameLoss == run.frameLoss {
+	freed := stats.FreedFrames(reviewed)
+	if overruled == run.overruled && freed == run.freed && frameLoss == run.frameLoss {
 		return nil
 	}
 	run.overruled = overruled
+	run.freed = freed
 	t.stats.trackRun(run)
-	_, err = t.Exec("UPDATE parts SET overruled = $2, frame_loss = $3, loss = $4 WHERE n = $1",
-		n, overruled, string(run.frameLoss), string(run.loss))
+	_, err = t.Exec("UPDATE parts SET overruled = $2, freed = $3, frame_loss = $4, loss = $5 WHERE n = $1",
+		n, overruled, freed, string(run.frameLoss), string(run.loss))
 	return err
 }
 

@@ -2749,7 +2749,7 @@ export interface paths {
         put?: never;
         /**
          * Update test items
-         * @description Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+         * @description Changes the label, classes, boxes or use of images atomically. It changes no result and no verdict. Calling a bad image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad, and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out. An image of a production part that did not pass becomes good only through a request for that one image, and is left out of others.
          */
         post: operations["updateTestItems"];
         delete?: never;
@@ -3789,7 +3789,7 @@ export interface components {
         Alarm: {
             /** @description A UUID that stays the same from raising to clearing. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged or low_yield. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield or expiry_corrected. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all stations. */
@@ -3823,7 +3823,7 @@ export interface components {
         };
         /** @description Configures one kind of alarm, or turns it off. A limit of 0 selects the default. Each kind uses only some of the limits, and setting any other is an error. */
         AlarmRule: {
-            /** @description The kind of alarm, as in Alarm.kind. The kinds challenge_overdue and challenge_failed cannot be configured. */
+            /** @description The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed and expiry_corrected cannot be configured. */
             kind: string;
             /** @description The line and station to which the rule applies. Empty means all. If several rules match, the most specific one wins. */
             line: string;
@@ -4564,6 +4564,33 @@ export interface components {
             /** @description The result's current state. Someone may have decided it since it was listed. */
             result: components["schemas"]["Result"];
         };
+        /** @description A region or an object that gets another class. A class that was only renamed keeps its number, and is no change. */
+        ClassChange: {
+            region: string;
+            /**
+             * Format: int32
+             * @description The object's number within the region, or 0 if the region itself has the class.
+             */
+            object: number;
+            /** @description The names of the two classes. Either can be "unsure". */
+            before: string;
+            after: string;
+            /** @description Where the region or the object lies, in pixels of the frame. */
+            box: components["schemas"]["Box"] | null;
+        };
+        /** @description How often a classifier gave one class. If an operator has given another class, that class counts instead. */
+        ClassCounts: {
+            /**
+             * Format: int64
+             * @description The number of regions or objects that have the class.
+             */
+            regions: number;
+            /**
+             * Format: int64
+             * @description The number of images that have at least one such region or object. A group has only one view, so this is also the number of parts.
+             */
+            images: number;
+        };
         /** @description One region of an image from which a classifier was taught. */
         ClassExample: {
             /** @description The id of the image in the collection. */
@@ -4725,6 +4752,8 @@ export interface components {
             misclassified: string[];
             /** @description The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has the one box that came closest to being called, if any. A held-out score has no box. */
             marks: components["schemas"]["Box"][];
+            /** @description True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly. */
+            notPassed: boolean;
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -5273,6 +5302,16 @@ export interface components {
         };
         /** @enum {string} */
         DraftState: "DRAFT_STATE_UNSPECIFIED" | "DRAFT_STATE_OPEN" | "DRAFT_STATE_RELEASED" | "DRAFT_STATE_DISCARDED";
+        /** @description An expiry date that a later job order has corrected. */
+        EarlierExpiry: {
+            /** @description The date, such as 2029-01-31. */
+            expiry: string;
+            /**
+             * Format: int64
+             * @description The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the database could not count them in time. Frames that are still on their way to the database are not counted.
+             */
+            passedParts?: number;
+        };
         /** @description A straight edge or a circle, in pixels of the frame. */
         Edge: {
             /** @description The start of a straight edge, or the centre of a circle. */
@@ -7075,6 +7114,11 @@ export interface components {
              * @description The number of inspections that cleared an earlier defect, although the part was not repaired.
              */
             retested: number;
+            /**
+             * Format: int64
+             * @description The number of inspections that stopped a part which an operator then passed, and which was found to be bad later. None of them is in `escaped`, so the sum of both fields is the number of bad parts that passed.
+             */
+            freedBad: number;
         };
         /** @description A defect of a part. */
         PartDefect: {
@@ -8002,7 +8046,7 @@ export interface components {
             view: string;
             truth: components["schemas"]["Truth"];
             state: components["schemas"]["ReplayImageState"];
-            /** @description The inspection results with the change (draft) and without it (baseline). Either is absent if that inspection gave no result. If the frames were selected by a filter, a PASS result contains only verdict, source and timings. */
+            /** @description The inspection results with the change (draft) and without it (baseline). Either is absent if that inspection gave no result. If the frames were selected by a filter, a PASS result may contain only verdict, source, timings and classes. */
             draft: components["schemas"]["Judgement"] | null;
             baseline: components["schemas"]["Judgement"] | null;
             /** @description True if `baseline` is the original result from production, rather than that of a new inspection. */
@@ -8017,10 +8061,12 @@ export interface components {
             node: string;
             /** @description Where the HTTP API serves the image, such as /v1/results/ID/image. Empty if it is missing. */
             imagePath: string;
+            /** @description The regions and objects to which `draft` gives another class than `baseline`. */
+            classChanges: components["schemas"]["ClassChange"][];
         };
         /**
          * @description - `REPLAY_IMAGE_STATE_OPEN`: Not judged yet.
-         *     - `REPLAY_IMAGE_STATE_SAME`: The verdict is the same with and without the change, or there is no active recipe to compare with.
+         *     - `REPLAY_IMAGE_STATE_SAME`: The verdict and the classes are the same with and without the change, or there is no active recipe to compare with.
          *     - `REPLAY_IMAGE_STATE_MISSING`: The image is gone, or was never kept.
          *     - `REPLAY_IMAGE_STATE_UNJUDGED`: The image may still exist, but its node was unreachable or judging failed.
          * @enum {string}
@@ -8058,7 +8104,10 @@ export interface components {
             missing: number;
             /** Format: int32 */
             unjudged: number;
-            /** Format: int32 */
+            /**
+             * Format: int32
+             * @description The number of images that get another verdict or another class.
+             */
             changed: number;
             /**
              * Format: int32
@@ -8077,6 +8126,11 @@ export interface components {
              * @description The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their counts are better than those of new parts will be.
              */
             fittedImages: number;
+            /**
+             * Format: int32
+             * @description How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
+             */
+            changedClassOnly: number;
         };
         /** @description The errors that one recipe and model made on the tested images. Rates have exact 95 % confidence intervals (Clopper-Pearson). */
         ReplayScore: {
@@ -8602,6 +8656,8 @@ export interface components {
         };
         SetJobResponse: {
             job: components["schemas"]["JobOrder"];
+            /** @description The other expiry dates that the station's earlier orders have stated for this lot, the latest first. Each date with which parts have passed also raises the alarm expiry_corrected, once. */
+            earlierExpiries: components["schemas"]["EarlierExpiry"][];
         };
         SetPlcPortsRequest: {
             line?: string;
@@ -8971,6 +9027,10 @@ export interface components {
              * @description The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
              */
             lost?: number;
+            /** @description The tool whose classifier gave `class`. It is set only when grouping by part_class, and only if the recipe has tools. */
+            tool?: string;
+            /** @description How often a classifier gave `class`. It is set only when grouping by part_class. */
+            sorted?: components["schemas"]["ClassCounts"];
         };
         /** @description Production statistics for a time range. Over HTTP, times are given in the plant's time zone. */
         StatsReport: {
@@ -9826,6 +9886,8 @@ export interface components {
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
             reason?: string;
+            /** @description Set this if nobody has looked at each image, for example when changing all unlabelled images. It is implied if there are several items. */
+            inBulk?: boolean;
             /** @description The number of the new class for each named region. The number 0 removes a region's class. An image becomes bad if a class may not pass in its region, and an unlabelled image becomes good once all its regions have a class that may pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`. */
             classes?: {
                 [key: string]: number;
@@ -9841,8 +9903,12 @@ export interface components {
              * @description The number of images that have changed.
              */
             updated: number;
-            /** @description The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad. */
+            /** @description The serials or ids of the images that did not get the label GOOD, because their parts were judged bad or did not pass. Nothing else about these images has changed either. */
             leftOut: string[];
+            /** @description Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's id, and its value is the name in left_out. */
+            notPassed: {
+                [key: string]: string;
+            };
         };
         /** @description A multipart form. */
         UploadModelForm: {
@@ -10179,6 +10245,8 @@ export type CheckUserResponse = components['schemas']['CheckUserResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
+export type ClassChange = components['schemas']['ClassChange'];
+export type ClassCounts = components['schemas']['ClassCounts'];
 export type ClassExample = components['schemas']['ClassExample'];
 export type ClassLabel = components['schemas']['ClassLabel'];
 export type ClassPair = components['schemas']['ClassPair'];
@@ -10230,6 +10298,7 @@ export type Draft = components['schemas']['Draft'];
 export type DraftEffect = components['schemas']['DraftEffect'];
 export type DraftRecipe = components['schemas']['DraftRecipe'];
 export type DraftState = components['schemas']['DraftState'];
+export type EarlierExpiry = components['schemas']['EarlierExpiry'];
 export type Edge = components['schemas']['Edge'];
 export type EditedRecipe = components['schemas']['EditedRecipe'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -107,7 +108,8 @@ func labelCommand(a *cli.App) *cobra.Command {
 		Long: "Change images of a collection. No result and no verdict changes. Calling a bad image good, removing\n" +
 			"a box, and moving an image from testing to teaching need a reason if the image is bad, and the admin\n" +
 			"role if the recipe has a release rule. Under such a rule, every change that takes an image out of one\n" +
-			"of its counts needs a reason, which the next release shows.\n\n" + cli.ExitStatusHelp,
+			"of its counts needs a reason, which the next release shows. A part that did not pass on the line\n" +
+			"is labelled good only if it is the only item that you name.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay collection label cups 208f21b5ff2d93c47320dc96cf64a647 --label bad --box 10,20,60,45\n" +
 			"  assay collection label cups --unlabelled --label good --use teaching",
 		Args: cli.Args(1, 1001, "a recipe, and at most 1000 items"),
@@ -150,6 +152,7 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 			return cmp.Or(err, errors.New("every image has a label: name the items that you want to change"))
 		}
 		req.Items = proto.MapSlice(set.GetItems(), (*assayv1.TestItem).GetId)
+		req.InBulk = true
 	}
 	resp, err := c.UpdateTestItems(ctx, req)
 	if err != nil {
@@ -158,15 +161,27 @@ func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req 
 	if a.JSON {
 		return a.PrintProto(resp)
 	}
-	for _, name := range resp.GetLeftOut() {
-		fmt.Fprintf(
-			a.Out,
-			"%s stays without a label, because an operator has judged the part bad.\n",
-			cli.OneLine(name),
-		)
-	}
+	printLeftOut(a.Out, req.GetName(), resp)
 	_, err = fmt.Fprintf(a.Out, "Changed images: %d.\n", resp.GetUpdated())
 	return err
+}
+
+// printLeftOut says which images were not labelled good, and why.
+func printLeftOut(out io.Writer, recipe string, resp *assayv1.UpdateTestItemsResponse) {
+	notPassed := resp.GetNotPassed()
+	names := slices.Collect(maps.Values(notPassed))
+	for _, name := range resp.GetLeftOut() {
+		if !slices.Contains(names, name) {
+			fmt.Fprintf(out, "%s stays without a label, because an operator has judged the part bad.\n", cli.OneLine(name))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(notPassed)) {
+		fmt.Fprintf(out, "%s (item %s) is left out, because the part did not pass.\n", cli.OneLine(notPassed[id]), id)
+	}
+	if len(notPassed) > 0 {
+		fmt.Fprintf(out, "Look at the marks of each such part in the product's tab Images. If it is good, confirm it "+
+			"there, or with 'assay collection label %s ITEM --label good --use teaching'.\n", recipe)
+	}
 }
 
 func printDraft(out io.Writer, id string) {

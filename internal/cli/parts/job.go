@@ -89,6 +89,14 @@ func showOrSetJob(ctx context.Context, a *cli.App, next *assayv1.SetJobRequest, 
 	if err := printJobOrders(a, &assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
 		return err
 	}
+	for _, e := range resp.GetEarlierExpiries() {
+		passed := "unknown"
+		if e.PassedParts != nil {
+			passed = fmt.Sprint(e.GetPassedParts())
+		}
+		fmt.Fprintf(a.Out, "This corrects the lot's earlier expiry %s. Parts that have passed with that date: %s.\n",
+			cli.Sanitize(e.GetExpiry()), passed)
+	}
 	return nil
 }
 

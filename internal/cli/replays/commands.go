@@ -115,7 +115,7 @@ func imagesCommand(a *cli.App) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "images ID",
-		Short: "List all changed verdicts of a replay, or its other images",
+		Short: "List all changed results of a replay, or its other images",
 		Long: "List the images of a replay with both verdicts. With --json each has both judgements.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay replay images r-5f0c2a91d7\n" +

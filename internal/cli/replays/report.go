@@ -92,7 +92,11 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	p := r.GetReport()
 	out := s.app.Out
 	fmt.Fprintf(out, "Judged %d of %d images. Changed verdicts: %d. Defects that only the draft passes: %d.\n",
-		p.GetImages()-p.GetMissing()-p.GetUnjudged(), p.GetImages(), p.GetChanged(), p.GetLost())
+		p.GetImages()-p.GetMissing()-p.GetUnjudged(), p.GetImages(), p.GetChanged()-p.GetChangedClassOnly(),
+		p.GetLost())
+	if n := p.GetChangedClassOnly(); n > 0 {
+		fmt.Fprintf(out, "Images that keep their verdict, but get another class: %d.\n", n)
+	}
 	title := "Images"
 	if imagesOf(p.GetLearned()) > 0 {
 		title = "Images that no model learned from"
@@ -127,7 +131,7 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 		state assayv1.ReplayImageState
 		count int32
 	}{
-		{"Changed verdicts", assayv1.ReplayImageState_REPLAY_IMAGE_STATE_CHANGED, p.GetChanged()},
+		{"Changed results", assayv1.ReplayImageState_REPLAY_IMAGE_STATE_CHANGED, p.GetChanged()},
 		{
 			"Missing images, excluded from the rates",
 			assayv1.ReplayImageState_REPLAY_IMAGE_STATE_MISSING, p.GetMissing(),
@@ -283,10 +287,21 @@ func (s *session) printPage(images []*assayv1.ReplayImage, state assayv1.ReplayI
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", name, cli.OrDash(serial), truth, cli.OneLine(im.GetProblem()))
 				continue
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", cmp.Or(serial, name), truth, describeJudgement(im.GetBaseline()),
-				describeJudgement(im.GetDraft()), cmp.Or(im.GetImagePath(), cli.OneLine(im.GetProblem())))
+			active := describeJudgement(im.GetBaseline()) + describeClasses(im, (*assayv1.ClassChange).GetBefore)
+			draft := describeJudgement(im.GetDraft()) + describeClasses(im, (*assayv1.ClassChange).GetAfter)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", cmp.Or(serial, name), truth, active, draft,
+				cmp.Or(im.GetImagePath(), cli.OneLine(im.GetProblem())))
 		}
 	})
+}
+
+// describeClasses formats one side of an image's changed classes, such as " as 2 banana". It returns "" if no class has
+// changed.
+func describeClasses(im *assayv1.ReplayImage, side func(*assayv1.ClassChange) string) string {
+	if len(im.GetClassChanges()) == 0 {
+		return ""
+	}
+	return " as " + cli.Sanitize(cli.CountNames(proto.MapSlice(im.GetClassChanges(), side)))
 }
 
 // describeJudgement formats a verdict with its defects or its reason. For example, two defects of the class "short"

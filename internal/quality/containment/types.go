@@ -75,7 +75,7 @@ type Kind string
 
 // The reasons why a containment lists a frame.
 const (
-	// Affected means that inspecting the image again found a new defect. See Result.NewEvidence.
+	// Affected means that inspecting the image again found a new defect or another class. See Result.NewEvidence.
 	Affected Kind = "affected"
 	// Unjudged means that the frame could not be judged again, for example because the image is not stored or is
 	// unusable.

@@ -167,7 +167,8 @@ func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 		l.Why = cmp.Or(outcome.Problem, "the replay gave no verdict")
 		return l
 	}
-	j := *outcome.Draft
+	changes := wrongClasses(r, outcome.Draft)
+	j := withClassDefects(*outcome.Draft, changes)
 	j.Kind = inspection.JudgementPrimary
 	if j.Verdict == inspection.Pass && j.Source == inspection.SourceModel {
 		l.Clean = true
@@ -183,7 +184,7 @@ func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 	}
 	var classes []string
 	for _, d := range j.Called() {
-		classes = append(classes, d.Kind())
+		classes = append(classes, describeDefect(d, changes))
 	}
 	slices.Sort(classes)
 	l.Why = cmp.Or(strings.Join(slices.Compact(classes), ", "), j.Detail, string(j.Reason))

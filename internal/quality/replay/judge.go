@@ -275,7 +275,7 @@ func (r *runner) compareImage(
 		im.Baseline = with.toStore(baseline, im)
 	}
 	im.State = ImageSame
-	if im.Problem != "" || im.Baseline != nil && im.Baseline.Verdict != im.Draft.Verdict {
+	if im.changesVerdict() || len(im.ClassChanges()) > 0 {
 		im.State = ImageChanged
 	}
 	im.Learned = with.learned.has(im, image)

@@ -66,6 +66,9 @@ func (t *tally) add(im ReplayImage) {
 		return
 	case ImageChanged:
 		t.Changed++
+		if len(im.ClassChanges()) > 0 && !im.changesVerdict() {
+			t.ChangedClassOnly++
+		}
 	case ImageSame:
 	}
 	if im.Lost() {

@@ -157,8 +157,8 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 	}
 }
 
-// settleLive inspects the production frame f again with the draft recipe under test. If the verdict differs, it stores
-// a copy of the image, because the original may be discarded. If ctx ends first, the result has the state ImageOpen.
+// settleLive inspects the production frame f again with the draft recipe under test. If the verdict or a class
+// differs, it stores a copy of the image, because the original may be discarded. If ctx ends first, the result has the state ImageOpen.
 func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) ReplayImage {
 	image := f.Frame.Image
 	// Use the full image's metadata, because the recorded result may describe only a compact copy.
@@ -211,7 +211,7 @@ func (r *runner) storeLive(ctx context.Context, s *shadow) (full string, _ error
 		case total >= r.limits.liveImages:
 			full = fmt.Sprintf("it ended early, at %d frames: give a smaller share to cover more time", total)
 		case keptBytes >= maxLiveBytes:
-			full = fmt.Sprintf("it ended early, because the images of its changed verdicts take %d MiB", keptBytes>>20)
+			full = fmt.Sprintf("it ended early, because the images of its changed results take %d MiB", keptBytes>>20)
 		}
 	}
 	return full, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -189,10 +190,24 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 }
 
 // stored returns a copy of j without the heatmap, to save database space. A replay of production frames (ofFilter) can
-// have millions of PASS judgements, so those are cut down further, to their verdict, source and timings.
+// have millions of PASS judgements, so those are cut down further, to their verdict, source, timings and classes.
 func stored(j inspection.Judgement, ofFilter bool) *inspection.Judgement {
 	if ofFilter && j.Verdict == inspection.Pass {
-		return &inspection.Judgement{Verdict: j.Verdict, Source: j.Source, Timings: j.Timings}
+		short := inspection.Judgement{Verdict: j.Verdict, Source: j.Source, Timings: j.Timings}
+		short.Regions = slices.DeleteFunc(slices.Clone(j.Regions), func(g inspection.RegionResult) bool {
+			return len(inspection.ClassesOf([]inspection.RegionResult{g})) == 0
+		})
+		if len(short.Regions) == 0 {
+			short.Regions = nil
+			return &short
+		}
+		// A containment records this judgement as its evidence if a class has changed.
+		short.Recipe = j.Recipe
+		short.Model = j.Model
+		short.Node = j.Node
+		short.At = j.At
+		short.Facts = j.Facts
+		return &short
 	}
 	j.Heatmap = nil
 	return &j

@@ -168,6 +168,8 @@ type Report struct {
 	Missing  int `json:"missing"`  // images that no longer exist
 	Unjudged int `json:"unjudged"` // images that could not be judged for another reason
 	Changed  int `json:"changed"`  // Changed counts the images on which the draft and the active revision disagree.
+	// ChangedClassOnly counts those of the Changed images that keep their verdict, but get another class.
+	ChangedClassOnly int `json:"changed_class_only,omitempty"`
 	// Lost counts regressions: defective images that pass with the edited recipe, but not with the active recipe.
 	Lost int `json:"lost"`
 	// Fitted counts the labelled images for which ReplayImage.Fitted is true.
@@ -226,11 +228,11 @@ type ImageState string
 // The states of an image in a replay. ImageOpen means that the image has yet to be judged. All other states are final.
 const (
 	ImageOpen ImageState = "open"
-	// ImageSame means that the recipe change does not affect the image's verdict. It is also used if there is no active
-	// recipe to compare with.
+	// ImageSame means that the recipe change affects neither the image's verdict nor its classes. It is also used if
+	// there is no active recipe to compare with.
 	ImageSame ImageState = "same"
-	// ImageChanged means that the edited and the active recipe give different verdicts, or that the active recipe gave
-	// none.
+	// ImageChanged means that the edited and the active recipe give different verdicts or classes, or that the active
+	// recipe gave no verdict.
 	ImageChanged  ImageState = "changed"
 	ImageMissing  ImageState = "missing"  // the image is gone for good, or was never kept
 	ImageUnjudged ImageState = "unjudged" // judging failed, or the image's node stayed unreachable
@@ -276,7 +278,7 @@ type ReplayImage struct {
 
 	// Draft and Baseline are the judgements by the edited and the active recipe, or nil if that recipe did not judge
 	// the image. To save space, they have no heatmaps. In a replay of production frames (Request.Filter), a PASS is cut
-	// down further, to its verdict, source and timings.
+	// down further. See the function stored.
 	Draft    *inspection.Judgement `json:"draft,omitempty"`
 	Baseline *inspection.Judgement `json:"baseline,omitempty"`
 
@@ -306,6 +308,23 @@ func (im ReplayImage) Name() string { return cmp.Or(im.File, string(im.Result), 
 func (im ReplayImage) Lost() bool {
 	passes := func(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Pass }
 	return im.Truth == inspection.TruthDefective && passes(im.Draft) && !passes(im.Baseline)
+}
+
+// changesVerdict reports whether the draft gives another verdict than the active recipe, which may have given none. It
+// requires that the draft has judged the image.
+func (im ReplayImage) changesVerdict() bool {
+	if im.Baseline == nil {
+		return im.Problem != ""
+	}
+	return im.Baseline.Verdict != im.Draft.Verdict
+}
+
+// ClassChanges returns the regions and objects to which the draft gives another class than the active recipe.
+func (im ReplayImage) ClassChanges() []inspection.ClassChange {
+	if im.Baseline == nil || im.Draft == nil {
+		return nil
+	}
+	return inspection.ClassChanges(im.Baseline.Regions, im.Draft.Regions)
 }
 
 // Finds returns those defects in j that could be the real defect that a person confirmed in this image.

@@ -60,6 +60,7 @@ func fromReplay(r Replay) *assayv1.Replay {
 			Missing:         proto.FromInt(p.Missing),
 			Unjudged:        proto.FromInt(p.Unjudged),
 			Changed:         proto.FromInt(p.Changed),
+ChangedClassOnly: proto.FromInt(p.ChangedClassOnly),
 			Lost:            proto.FromInt(p.Lost),
 			FittedImages:    proto.FromInt(p.Fitted),
 			Unseen:          fromReplayComparison(p.Unseen),
@@ -124,6 +125,15 @@ func fromReplayImage(im ReplayImage) *assayv1.ReplayImage {
 		Lost:     im.Lost(),
 		Problem:  im.Problem,
 		Node:     im.Node,
+	}
+	for _, c := range im.ClassChanges() {
+		m.ClassChanges = append(m.ClassChanges, &assayv1.ClassChange{
+			Region: c.After.Region,
+			Object: proto.FromInt(c.After.Object),
+			Before: c.Before.Name,
+			After:  c.After.Name,
+			Box:    proto.FromBox(c.After.Box),
+		})
 	}
 	if im.Draft != nil {
 		m.Draft = proto.FromJudgement(*im.Draft)

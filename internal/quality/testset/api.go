@@ -199,9 +199,14 @@ func (s handlers) UpdateTestItems(
 		SetBoxes: r.GetSetBoxes(),
 		Classes:  toClassNumbers(r.GetClasses()),
 		Recipe:   rules,
+		InBulk:   r.GetInBulk(),
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})
-	return &assayv1.UpdateTestItemsResponse{Updated: int32(done.Changed), LeftOut: done.LeftOut}, err
+	return &assayv1.UpdateTestItemsResponse{
+		Updated: int32(done.Changed),
+		LeftOut: done.LeftOut,
+		NotPassed: done.NotPassed,
+	}, err
 }
 
 // rulesFor returns the recipe that defines the classes of a request. It may be nil if the request gives no class.

@@ -30,6 +30,8 @@ type Update struct {
 	// Classes has a class number for some of Recipe's regions, by the region's name. See WithClasses.
 	Classes map[string]int
 	Recipe  *inspection.Recipe
+	// InBulk says that nobody has looked at each image. It is implied if there are several items.
+	InBulk bool
 }
 
 func (u Update) validate(items int) error {
@@ -107,23 +109,30 @@ func weakens(old, now inspection.TestItem) bool {
 // Updated is the outcome of Service.Update.
 type Updated struct {
 	Changed int
-	// LeftOut names the unlabelled images that did not get the label good, because their parts were judged bad.
+	// LeftOut names the images that did not get the label good, because their parts were judged bad or did not pass.
 	LeftOut []string
+	// NotPassed has the names of those left-out images that can be confirmed singly, by their IDs.
+	NotPassed map[string]string
 }
 
 // Update changes items atomically, and writes an audit entry. A new use also applies to the other images of the same
 // parts. No result and no disposition changes.
 //
 // It returns the errors of SQLStore.RemoveTestItems if the change weakens the set, and ErrRefused if an image would be
-// labelled good although an operator has judged its part bad.
+// labelled good although an operator has judged its part bad. A change in bulk leaves out the images that it would label
+// good although their parts did not pass.
 func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (out Updated, _ error) {
 	if err := errors.Join(u.validate(len(ids)), validateUse(c.Set, u.Use)); err != nil {
 		return out, err
 	}
 	// The parts are found outside the transaction, because reading a large set would hold up the commits of frames.
 	_, items, err := s.Items(ctx, c.Set)
+	inBulk := u.InBulk || len(ids) > 1
 	if err == nil {
 		ids, out.LeftOut, err = s.confirmable(ctx, items, ids, u)
+	}
+	if err == nil && inBulk {
+		ids, err = s.leaveOutNotPassed(ctx, c.Set, items, ids, u, &out)
 	}
 	if err != nil {
 		return out, err

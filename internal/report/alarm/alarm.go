@@ -25,6 +25,9 @@ const (
 	ValueDrift         Kind = "value_drift"         // Subject is RECIPE/CAMERA/VIEW/REGION/NAME.
 	NotJudged          Kind = "not_judged"          // Subject is empty.
 	LowYield           Kind = "low_yield"           // Subject is empty.
+	// ExpiryCorrected has the Subject LOT/EXPIRY/PARTS, with the earlier date and the number of parts that have passed
+	// with it. PARTS is empty if that number is unknown. Acknowledging the alarm also clears it.
+	ExpiryCorrected Kind = "expiry_corrected"
 )
 
 // Kinds returns all kinds in the order of their bits in the PLC alarm register. Only append to the list, because PLC
@@ -33,13 +36,15 @@ func Kinds() []Kind {
 	return []Kind{
 		ConsecutiveDefects, RepeatedLocation, LateAnswers, NoFrames, FrozenCamera,
 		DiskSpace, ConsumerFailing, ChallengeOverdue, ChallengeFailed, CameraAway,
-		ValueDrift, NotJudged, LowYield,
+		ValueDrift, NotJudged, LowYield, ExpiryCorrected,
 	}
 }
 
-// OfChallenge reports whether the alarm is about a challenge. Such alarms are enabled by a recipe rather than by an
-// alarm rule.
-func (k Kind) OfChallenge() bool { return k == ChallengeOverdue || k == ChallengeFailed }
+// HasNoRule reports whether the store raises the alarm together with its cause, such as a failed challenge. Such alarms
+// are always enabled, and the alarm monitor does not evaluate them.
+func (k Kind) HasNoRule() bool {
+	return k == ChallengeOverdue || k == ChallengeFailed || k == ExpiryCorrected
+}
 
 // Bit returns the kind's mask in a PLC's alarm register. An unknown kind maps to the highest bit.
 func (k Kind) Bit() uint16 {

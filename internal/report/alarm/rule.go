@@ -63,7 +63,7 @@ var onByDefault = []Kind{
 
 // Defaults returns the default rule for each configurable kind.
 func Defaults() (all []Rule) {
-	for _, kind := range slices.DeleteFunc(Kinds(), Kind.OfChallenge) {
+	for _, kind := range slices.DeleteFunc(Kinds(), Kind.HasNoRule) {
 		r := Rule{Kind: kind, Disabled: !slices.Contains(onByDefault, kind)}
 		all = append(all, r.WithDefaults())
 	}
@@ -96,12 +96,12 @@ func (r Rule) ReadsResults() bool {
 
 func (r Rule) validate() error {
 	d, known := defaults[r.Kind]
-	if r.Kind.OfChallenge() {
-		return errors.New("a recipe's challenge turns this kind on: remove the rule")
+	if r.Kind.HasNoRule() {
+		return errors.New("this kind is raised without a rule: remove the rule")
 	}
 	if !known {
 		return fmt.Errorf("the kind is unknown: give one of %v",
-			slices.DeleteFunc(Kinds(), Kind.OfChallenge))
+			slices.DeleteFunc(Kinds(), Kind.HasNoRule))
 	}
 	for _, limit := range [...]struct {
 		name                string

@@ -139,6 +139,7 @@ type resultRow struct {
 	PoseY     *float64 `column:"pose_y"`
 	PoseAngle *float64 `column:"pose_angle"`
 	Codes     string   `column:"codes_read"`
+	Expiry    string   `column:"expiry"`
 }
 
 type author struct {
@@ -162,6 +163,7 @@ func newResultRow(r inspection.Result) resultRow {
 		author:      author{last.Operator, last.At, last.Comment},
 		Node:        j.Node,
 		Device:      j.Device,
+		Expiry:      r.Frame.Expiry,
 	}
 	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
 		row.Called = new(len(j.Called()))

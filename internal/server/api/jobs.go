@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -16,6 +17,9 @@ import (
 // maxOrders limits the length of the history that GetJob returns for a station.
 const maxOrders = 100
 
+// expiryTimeout limits the work of reporting a corrected expiry, which goes on after the caller has left.
+const expiryTimeout = 5 * time.Minute
+
 // JobOrders tracks each station's job order, which says what recipe and production lot the station is working on.
 type JobOrders interface {
 	// Order returns a station's current job order, or the zero value.
@@ -24,6 +28,8 @@ type JobOrders interface {
 	SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
 	// OrdersOf returns up to limit of a station's job orders, newest first.
 	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
+	// ReportEarlierExpiries returns the expiry dates that a recorded order corrects, and raises alarms about them.
+	ReportEarlierExpiries(ctx context.Context, o inspection.JobOrder) ([]inspection.EarlierExpiry, error)
 }
 
 // RecipeResolver finds a recipe by its name.
@@ -104,7 +110,23 @@ func (s *JobService) SetJob(
 	if o, err = s.Submit(ctx, o); err != nil {
 		return nil, err
 	}
-	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
+	// The alarm must be raised even if the caller does not wait for the answer.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), expiryTimeout)
+	defer cancel()
+	earlier, err := s.JobOrders.ReportEarlierExpiries(ctx, o)
+	if err != nil {
+		return nil, fmt.Errorf("the job order is set, but it may correct an expiry without an alarm: %w: "+
+			"send the order again", err)
+	}
+	resp := &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}
+	for _, e := range earlier {
+		m := &assayv1.EarlierExpiry{Expiry: e.Order.Expiry}
+		if e.PassedParts != nil {
+			m.PassedParts = new(uint32(*e.PassedParts))
+		}
+		resp.EarlierExpiries = append(resp.EarlierExpiries, m)
+	}
+	return resp, nil
 }
 
 // Submit records which recipe and lot a station works on. It fails if the recipe is unknown, or if a connected camera

@@ -49,7 +49,20 @@ func (s handlers) GetCollection(
 	}
 	rest := out.images[min(skip, uint64(len(out.images))):]
 	resp := &assayv1.GetCollectionResponse{Summary: summary}
-	resp.Images = proto.MapSlice(rest[:min(size, len(rest))], fromImage)
+	var unlabelled []inspection.TestItem
+	for _, im := range rest[:min(size, len(rest))] {
+		resp.Images = append(resp.Images, fromImage(im))
+		if im.item.Kind == inspection.TestUndecided {
+			unlabelled = append(unlabelled, im.item)
+		}
+	}
+	notPassed, err := s.deps.Sets.NotPassed(ctx, r.GetRecipe(), unlabelled)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range resp.GetImages() {
+		m.NotPassed = notPassed[m.GetItem().GetId()]
+	}
 	if len(rest) > size {
 		resp.NextPageToken = api.PageToken(skip + uint64(size))
 	}

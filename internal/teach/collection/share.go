@@ -55,5 +55,11 @@ func (d Deps) MatchShare(ctx context.Context, c thresholds.Change) (none thresho
 	}
 	parts := out.parts()
 	report, err := d.Thresholds.ScoresWith(ctx, trace.RunQuery{Recipe: c.Recipe}, out.version.ResolvedRecipe, parts)
-	return thresholds.MatchShare(out.version.Recipe, report, parts, c), err
+	unconfirmed := map[inspection.ResultID]bool{}
+	for _, im := range out.images {
+		if im.item.Kind == inspection.TestUndecided {
+			unconfirmed[im.item.Result] = true
+		}
+	}
+	return thresholds.MatchShare(out.version.Recipe, report, parts, unconfirmed, c), err
 }

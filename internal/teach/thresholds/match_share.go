@@ -37,7 +37,16 @@ func (c *partCount) add(other partCount, weight float64) {
 // The share is measured on the confirmed good parts. Operators confirm almost only flagged parts, so the line's passed
 // parts count in the same proportion. For example, if operators have cleared 10 of 40 flagged parts, a quarter of the
 // passed parts counts too. With fewer than teach.MinLineParts confirmed parts, every undecided part counts as good.
-func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c Change) (matched MatchedShare) {
+//
+// `unconfirmed` contains the results that were collected but have no label. They always count, because confirming in
+// bulk takes only the parts that passed, and the share of those alone would be too low.
+func MatchShare(
+	r *inspection.Recipe,
+	report ScoreReport,
+	collection []Part,
+	unconfirmed map[inspection.ResultID]bool,
+	c Change,
+) (matched MatchedShare) {
 	byID := map[inspection.ResultID]Part{}
 	for _, p := range collection {
 		byID[inspection.ResultID(p.ID)] = p
@@ -45,7 +54,8 @@ func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c C
 	tool, _ := r.SplitClassKey(c.Class)
 	model := r.Tool(tool).Model
 	scored, flagged := flaggedBy(model, r, report, c)
-	var good, cleared, waiting, passed partCount
+	var good, cleared, waiting, passed, collected partCount
+	stoppedCollected := 0
 	for _, p := range scored {
 		one := partCount{parts: 1}
 		if flagged[p.ID] {
@@ -64,6 +74,11 @@ func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c C
 			cleared.add(one, 1)
 		case isGood:
 			good.add(one, 1)
+		case unconfirmed[p.ID]:
+			collected.add(one, 1)
+			if report.Stopped[p.ID] {
+				stoppedCollected++
+			}
 		case report.Stopped[p.ID]:
 			waiting.add(one, 1)
 		default:
@@ -74,10 +89,11 @@ func MatchShare(r *inspection.Recipe, report ScoreReport, collection []Part, c C
 	if good.add(cleared, 1); good.parts < teach.MinLineParts {
 		good.add(waiting, 1)
 		good.add(passed, 1)
-		matched.Undecided = int(waiting.parts)
+		matched.Undecided = int(waiting.parts) + stoppedCollected
 	} else if cleared.parts > 0 {
 		good.add(passed, cleared.parts/(cleared.parts+waiting.parts))
 	}
+	good.add(collected, 1)
 	// Passed parts that nobody has confirmed must not loosen a share that enough confirmed parts show by themselves.
 	if ordinary.parts >= teach.MinLineParts && ordinary.flagged/ordinary.parts > good.flagged/good.parts {
 		good = ordinary

@@ -10,6 +10,7 @@ import (
 func TestSavedShareIsWhatTheThresholdFlagsAmongGoodParts(t *testing.T) {
 	const good, undecided, bad = inspection.TruthGood, inspection.TruthUndecided, inspection.TruthDefective
 	const low, high = 0.4, 0.6
+	const collected Source = "collected" // a part of the line whose image is in the collection without a label
 	type group struct {
 		parts  int
 		source Source
@@ -46,16 +47,22 @@ func TestSavedShareIsWhatTheThresholdFlagsAmongGoodParts(t *testing.T) {
 			[]group{{50, SourceHeldOut, good, low}, {20, SourceLine, undecided, high}},
 			MatchedShare{Share: leastShare, Parts: 50, FlagsNone: true},
 		},
+		"collected parts count although confirming in bulk has left them out": {
+			[]group{{90, SourceChosen, good, low}, {10, collected, undecided, high}, {50, SourceLine, undecided, high}},
+			MatchedShare{Share: 0.1, Parts: 100},
+		},
 		"there is no good part": {},
 	} {
 		report := ScoreReport{Sources: map[inspection.ResultID]Source{}, Stopped: map[inspection.ResultID]bool{}}
 		scores := ClassScores{Class: "*"}
 		var collection []Part
+		unconfirmed := map[inspection.ResultID]bool{}
 		for _, g := range tc.groups {
 			for range g.parts {
 				id := inspection.ResultID(fmt.Sprint(len(scores.Parts)))
 				scores.Parts = append(scores.Parts, inspection.ScoredPart{ID: id, Truth: g.truth, Score: g.score})
-				if g.source == SourceLine {
+				if g.source == SourceLine || g.source == collected {
+					unconfirmed[id] = g.source == collected
 					report.Stopped[id] = g.score == high
 					continue
 				}
@@ -68,7 +75,7 @@ func TestSavedShareIsWhatTheThresholdFlagsAmongGoodParts(t *testing.T) {
 		}
 		report.Classes = []ClassScores{scores}
 		c := Change{Class: "*", To: inspection.Thresholds{ReviewAt: 0.505, RejectAt: inspection.NeverReject}}
-		if got := MatchShare(&inspection.Recipe{}, report, collection, c); got != tc.want {
+		if got := MatchShare(&inspection.Recipe{}, report, collection, unconfirmed, c); got != tc.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, tc.want)
 		}
 	}

@@ -712,7 +712,9 @@ type CollectionImage struct {
 	Misclassified []string `protobuf:"bytes,40,rep,name=misclassified,proto3" json:"misclassified,omitempty"`
 	// The boxes of up to 8 called defects, the highest score first, in pixels of the image. An image that passes has
 	// the one box that came closest to being called, if any. A held-out score has no box.
-	Marks         []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
+	Marks []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
+	// True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly.
+	NotPassed     bool `protobuf:"varint,60,opt,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -822,6 +824,13 @@ func (x *CollectionImage) GetMarks() []*Box {
 		return x.Marks
 	}
 	return nil
+}
+
+func (x *CollectionImage) GetNotPassed() bool {
+	if x != nil {
+		return x.NotPassed
+	}
+	return false
 }
 
 type TestCollectionRequest struct {
@@ -2418,7 +2427,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xa5\x03\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xc4\x03\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -2430,7 +2439,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06reason\x18\b \x01(\tR\x06reason\x12,\n" +
 	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12$\n" +
 	"\rmisclassified\x18( \x03(\tR\rmisclassified\x12#\n" +
-	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marksB\b\n" +
+	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marks\x12\x1d\n" +
+	"\n" +
+	"not_passed\x18< \x01(\bR\tnotPassedB\b\n" +
 	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +

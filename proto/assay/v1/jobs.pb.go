@@ -391,10 +391,13 @@ func (x *SetJobRequest) GetExpiry() string {
 }
 
 type SetJobResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           *JobOrder              `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Job   *JobOrder              `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// The other expiry dates that the station's earlier orders have stated for this lot, the latest first. Each date with
+	// which parts have passed also raises the alarm expiry_corrected, once.
+	EarlierExpiries []*EarlierExpiry `protobuf:"bytes,2,rep,name=earlier_expiries,json=earlierExpiries,proto3" json:"earlier_expiries,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetJobResponse) Reset() {
@@ -432,6 +435,69 @@ func (x *SetJobResponse) GetJob() *JobOrder {
 		return x.Job
 	}
 	return nil
+}
+
+func (x *SetJobResponse) GetEarlierExpiries() []*EarlierExpiry {
+	if x != nil {
+		return x.EarlierExpiries
+	}
+	return nil
+}
+
+// An expiry date that a later job order has corrected.
+type EarlierExpiry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The date, such as 2029-01-31.
+	Expiry string `protobuf:"bytes,1,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	// The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the
+	// database could not count them in time. Frames that are still on their way to the database are not counted.
+	PassedParts   *uint32 `protobuf:"varint,2,opt,name=passed_parts,json=passedParts,proto3,oneof" json:"passed_parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EarlierExpiry) Reset() {
+	*x = EarlierExpiry{}
+	mi := &file_assay_v1_jobs_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EarlierExpiry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EarlierExpiry) ProtoMessage() {}
+
+func (x *EarlierExpiry) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_jobs_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EarlierExpiry.ProtoReflect.Descriptor instead.
+func (*EarlierExpiry) Descriptor() ([]byte, []int) {
+	return file_assay_v1_jobs_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *EarlierExpiry) GetExpiry() string {
+	if x != nil {
+		return x.Expiry
+	}
+	return ""
+}
+
+func (x *EarlierExpiry) GetPassedParts() uint32 {
+	if x != nil && x.PassedParts != nil {
+		return *x.PassedParts
+	}
+	return 0
 }
 
 var File_assay_v1_jobs_proto protoreflect.FileDescriptor
@@ -472,9 +538,14 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\x06recipe\x18\x06 \x01(\tR\x06recipe\x12\x1a\n" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x16\n" +
-	"\x06expiry\x18\t \x01(\tR\x06expiry\"6\n" +
+	"\x06expiry\x18\t \x01(\tR\x06expiry\"z\n" +
 	"\x0eSetJobResponse\x12$\n" +
-	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job2\xcc\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12B\n" +
+	"\x10earlier_expiries\x18\x02 \x03(\v2\x17.assay.v1.EarlierExpiryR\x0fearlierExpiries\"`\n" +
+	"\rEarlierExpiry\x12\x16\n" +
+	"\x06expiry\x18\x01 \x01(\tR\x06expiry\x12&\n" +
+	"\fpassed_parts\x18\x02 \x01(\rH\x00R\vpassedParts\x88\x01\x01B\x0f\n" +
+	"\r_passed_parts2\xcc\x01\n" +
 	"\n" +
 	"JobService\x12V\n" +
 	"\x06GetJob\x12\x17.assay.v1.GetJobRequest\x1a\x18.assay.v1.GetJobResponse\"\x19\x8a\xb5\x18\x06\b\r\x10\x01\x18\x01\x82\xd3\xe4\x93\x02\t\x12\a/v1/job\x12f\n" +
@@ -492,29 +563,31 @@ func file_assay_v1_jobs_proto_rawDescGZIP() []byte {
 	return file_assay_v1_jobs_proto_rawDescData
 }
 
-var file_assay_v1_jobs_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_assay_v1_jobs_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_assay_v1_jobs_proto_goTypes = []any{
 	(*JobOrder)(nil),              // 0: assay.v1.JobOrder
 	(*GetJobRequest)(nil),         // 1: assay.v1.GetJobRequest
 	(*GetJobResponse)(nil),        // 2: assay.v1.GetJobResponse
 	(*SetJobRequest)(nil),         // 3: assay.v1.SetJobRequest
 	(*SetJobResponse)(nil),        // 4: assay.v1.SetJobResponse
-	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
+	(*EarlierExpiry)(nil),         // 5: assay.v1.EarlierExpiry
+	(*timestamppb.Timestamp)(nil), // 6: google.protobuf.Timestamp
 }
 var file_assay_v1_jobs_proto_depIdxs = []int32{
-	5, // 0: assay.v1.JobOrder.time:type_name -> google.protobuf.Timestamp
+	6, // 0: assay.v1.JobOrder.time:type_name -> google.protobuf.Timestamp
 	0, // 1: assay.v1.GetJobResponse.job:type_name -> assay.v1.JobOrder
 	0, // 2: assay.v1.GetJobResponse.earlier:type_name -> assay.v1.JobOrder
 	0, // 3: assay.v1.SetJobResponse.job:type_name -> assay.v1.JobOrder
-	1, // 4: assay.v1.JobService.GetJob:input_type -> assay.v1.GetJobRequest
-	3, // 5: assay.v1.JobService.SetJob:input_type -> assay.v1.SetJobRequest
-	2, // 6: assay.v1.JobService.GetJob:output_type -> assay.v1.GetJobResponse
-	4, // 7: assay.v1.JobService.SetJob:output_type -> assay.v1.SetJobResponse
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 4: assay.v1.SetJobResponse.earlier_expiries:type_name -> assay.v1.EarlierExpiry
+	1, // 5: assay.v1.JobService.GetJob:input_type -> assay.v1.GetJobRequest
+	3, // 6: assay.v1.JobService.SetJob:input_type -> assay.v1.SetJobRequest
+	2, // 7: assay.v1.JobService.GetJob:output_type -> assay.v1.GetJobResponse
+	4, // 8: assay.v1.JobService.SetJob:output_type -> assay.v1.SetJobResponse
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_jobs_proto_init() }
@@ -523,13 +596,14 @@ func file_assay_v1_jobs_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_jobs_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_jobs_proto_rawDesc), len(file_assay_v1_jobs_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -85,7 +85,7 @@ const (
 	ReplayImageState_REPLAY_IMAGE_STATE_UNSPECIFIED ReplayImageState = 0
 	// Not judged yet.
 	ReplayImageState_REPLAY_IMAGE_STATE_OPEN ReplayImageState = 1
-	// The verdict is the same with and without the change, or there is no active recipe to compare with.
+	// The verdict and the classes are the same with and without the change, or there is no active recipe to compare with.
 	ReplayImageState_REPLAY_IMAGE_STATE_SAME    ReplayImageState = 2
 	ReplayImageState_REPLAY_IMAGE_STATE_CHANGED ReplayImageState = 3
 	// The image is gone, or was never kept.
@@ -1400,7 +1400,8 @@ type ReplayReport struct {
 	Images   int32 `protobuf:"varint,1,opt,name=images,proto3" json:"images,omitempty"`
 	Missing  int32 `protobuf:"varint,2,opt,name=missing,proto3" json:"missing,omitempty"`
 	Unjudged int32 `protobuf:"varint,3,opt,name=unjudged,proto3" json:"unjudged,omitempty"`
-	Changed  int32 `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"`
+	// The number of images that get another verdict or another class.
+	Changed int32 `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"`
 	// The number of defective images that would newly pass as a result of the change.
 	Lost int32 `protobuf:"varint,5,opt,name=lost,proto3" json:"lost,omitempty"`
 	// The results for images on which neither the old nor the new model was trained. Only these results predict
@@ -1413,9 +1414,11 @@ type ReplayReport struct {
 	BaselineLatency *ReplayLatency    `protobuf:"bytes,10,opt,name=baseline_latency,json=baselineLatency,proto3" json:"baseline_latency,omitempty"`
 	// The number of labelled images that have chosen settings or limits of the draft or of the active revision. Their
 	// counts are better than those of new parts will be.
-	FittedImages  int32 `protobuf:"varint,80,opt,name=fitted_images,json=fittedImages,proto3" json:"fitted_images,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	FittedImages int32 `protobuf:"varint,80,opt,name=fitted_images,json=fittedImages,proto3" json:"fitted_images,omitempty"`
+	// How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
+	ChangedClassOnly int32 `protobuf:"varint,81,opt,name=changed_class_only,json=changedClassOnly,proto3" json:"changed_class_only,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ReplayReport) Reset() {
@@ -1521,6 +1524,13 @@ func (x *ReplayReport) GetBaselineLatency() *ReplayLatency {
 func (x *ReplayReport) GetFittedImages() int32 {
 	if x != nil {
 		return x.FittedImages
+	}
+	return 0
+}
+
+func (x *ReplayReport) GetChangedClassOnly() int32 {
+	if x != nil {
+		return x.ChangedClassOnly
 	}
 	return 0
 }
@@ -1785,7 +1795,8 @@ type ReplayImage struct {
 	Truth  Truth            `protobuf:"varint,5,opt,name=truth,proto3,enum=assay.v1.Truth" json:"truth,omitempty"`
 	State  ReplayImageState `protobuf:"varint,6,opt,name=state,proto3,enum=assay.v1.ReplayImageState" json:"state,omitempty"`
 	// The inspection results with the change (draft) and without it (baseline). Either is absent if that inspection gave
-	// no result. If the frames were selected by a filter, a PASS result contains only verdict, source and timings.
+	// no result. If the frames were selected by a filter, a PASS result may contain only verdict, source, timings and
+	// classes.
 	Draft    *Judgement `protobuf:"bytes,7,opt,name=draft,proto3" json:"draft,omitempty"`
 	Baseline *Judgement `protobuf:"bytes,8,opt,name=baseline,proto3" json:"baseline,omitempty"`
 	// True if `baseline` is the original result from production, rather than that of a new inspection.
@@ -1799,7 +1810,9 @@ type ReplayImage struct {
 	// The node that judged the image.
 	Node string `protobuf:"bytes,13,opt,name=node,proto3" json:"node,omitempty"`
 	// Where the HTTP API serves the image, such as /v1/results/ID/image. Empty if it is missing.
-	ImagePath     string `protobuf:"bytes,14,opt,name=image_path,json=imagePath,proto3" json:"image_path,omitempty"`
+	ImagePath string `protobuf:"bytes,14,opt,name=image_path,json=imagePath,proto3" json:"image_path,omitempty"`
+	// The regions and objects to which `draft` gives another class than `baseline`.
+	ClassChanges  []*ClassChange `protobuf:"bytes,15,rep,name=class_changes,json=classChanges,proto3" json:"class_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1932,6 +1945,93 @@ func (x *ReplayImage) GetImagePath() string {
 	return ""
 }
 
+func (x *ReplayImage) GetClassChanges() []*ClassChange {
+	if x != nil {
+		return x.ClassChanges
+	}
+	return nil
+}
+
+// A region or an object that gets another class. A class that was only renamed keeps its number, and is no change.
+type ClassChange struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Region string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	// The object's number within the region, or 0 if the region itself has the class.
+	Object int32 `protobuf:"varint,2,opt,name=object,proto3" json:"object,omitempty"`
+	// The names of the two classes. Either can be "unsure".
+	Before string `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	After  string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	// Where the region or the object lies, in pixels of the frame.
+	Box           *Box `protobuf:"bytes,5,opt,name=box,proto3" json:"box,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassChange) Reset() {
+	*x = ClassChange{}
+	mi := &file_assay_v1_replays_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassChange) ProtoMessage() {}
+
+func (x *ClassChange) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassChange.ProtoReflect.Descriptor instead.
+func (*ClassChange) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *ClassChange) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *ClassChange) GetObject() int32 {
+	if x != nil {
+		return x.Object
+	}
+	return 0
+}
+
+func (x *ClassChange) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *ClassChange) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ClassChange) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
 var File_assay_v1_replays_proto protoreflect.FileDescriptor
 
 const file_assay_v1_replays_proto_rawDesc = "" +
@@ -2026,7 +2126,7 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\bended_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12.\n" +
 	"\x06report\x18\x13 \x01(\v2\x16.assay.v1.ReplayReportR\x06report\x12(\n" +
 	"\x04live\x18\x14 \x01(\v2\x14.assay.v1.LiveReplayR\x04live\x12\x18\n" +
-	"\askipped\x18\x15 \x01(\x05R\askipped\"\xc9\x03\n" +
+	"\askipped\x18\x15 \x01(\x05R\askipped\"\xf7\x03\n" +
 	"\fReplayReport\x12\x16\n" +
 	"\x06images\x18\x01 \x01(\x05R\x06images\x12\x18\n" +
 	"\amissing\x18\x02 \x01(\x05R\amissing\x12\x1a\n" +
@@ -2039,7 +2139,8 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\rdraft_latency\x18\t \x01(\v2\x17.assay.v1.ReplayLatencyR\fdraftLatency\x12B\n" +
 	"\x10baseline_latency\x18\n" +
 	" \x01(\v2\x17.assay.v1.ReplayLatencyR\x0fbaselineLatency\x12#\n" +
-	"\rfitted_images\x18P \x01(\x05R\ffittedImages\"\xc2\x01\n" +
+	"\rfitted_images\x18P \x01(\x05R\ffittedImages\x12,\n" +
+	"\x12changed_class_only\x18Q \x01(\x05R\x10changedClassOnly\"\xc2\x01\n" +
 	"\x10ReplayComparison\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\x05R\tdefective\x12\x1c\n" +
@@ -2060,7 +2161,7 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x03max\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03max\x121\n" +
 	"\x06budget\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1f\n" +
 	"\vover_budget\x18\x06 \x01(\x05R\n" +
-	"overBudget\"\xb1\x03\n" +
+	"overBudget\"\xed\x03\n" +
 	"\vReplayImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\tR\x06result\x12\x16\n" +
@@ -2077,7 +2178,14 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\aproblem\x18\f \x01(\tR\aproblem\x12\x12\n" +
 	"\x04node\x18\r \x01(\tR\x04node\x12\x1d\n" +
 	"\n" +
-	"image_path\x18\x0e \x01(\tR\timagePath*\x91\x01\n" +
+	"image_path\x18\x0e \x01(\tR\timagePath\x12:\n" +
+	"\rclass_changes\x18\x0f \x03(\v2\x15.assay.v1.ClassChangeR\fclassChanges\"\x8c\x01\n" +
+	"\vClassChange\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x16\n" +
+	"\x06object\x18\x02 \x01(\x05R\x06object\x12\x16\n" +
+	"\x06before\x18\x03 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x1f\n" +
+	"\x03box\x18\x05 \x01(\v2\r.assay.v1.BoxR\x03box*\x91\x01\n" +
 	"\vReplayState\x12\x1c\n" +
 	"\x18REPLAY_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14REPLAY_STATE_RUNNING\x10\x01\x12\x15\n" +
@@ -2113,7 +2221,7 @@ func file_assay_v1_replays_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_replays_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_assay_v1_replays_proto_goTypes = []any{
 	(ReplayState)(0),                    // 0: assay.v1.ReplayState
 	(ReplayImageState)(0),               // 1: assay.v1.ReplayImageState
@@ -2141,37 +2249,39 @@ var file_assay_v1_replays_proto_goTypes = []any{
 	(*ReplayScore)(nil),                 // 23: assay.v1.ReplayScore
 	(*ReplayLatency)(nil),               // 24: assay.v1.ReplayLatency
 	(*ReplayImage)(nil),                 // 25: assay.v1.ReplayImage
-	(*timestamppb.Timestamp)(nil),       // 26: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),         // 27: google.protobuf.Duration
-	(*RecipeRef)(nil),                   // 28: assay.v1.RecipeRef
-	(*ModelRef)(nil),                    // 29: assay.v1.ModelRef
-	(*Rate)(nil),                        // 30: assay.v1.Rate
-	(Truth)(0),                          // 31: assay.v1.Truth
-	(*Judgement)(nil),                   // 32: assay.v1.Judgement
+	(*ClassChange)(nil),                 // 26: assay.v1.ClassChange
+	(*timestamppb.Timestamp)(nil),       // 27: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),         // 28: google.protobuf.Duration
+	(*RecipeRef)(nil),                   // 29: assay.v1.RecipeRef
+	(*ModelRef)(nil),                    // 30: assay.v1.ModelRef
+	(*Rate)(nil),                        // 31: assay.v1.Rate
+	(Truth)(0),                          // 32: assay.v1.Truth
+	(*Judgement)(nil),                   // 33: assay.v1.Judgement
+	(*Box)(nil),                         // 34: assay.v1.Box
 }
 var file_assay_v1_replays_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListUnprovenRecipesResponse.recipes:type_name -> assay.v1.UnprovenRecipe
-	26, // 1: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
-	26, // 2: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
+	27, // 1: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
+	27, // 2: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
 	5,  // 3: assay.v1.StartReplayRequest.filter:type_name -> assay.v1.ReplayFilter
 	7,  // 4: assay.v1.StartReplayRequest.live:type_name -> assay.v1.LiveReplay
-	27, // 5: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
+	28, // 5: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
 	20, // 6: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
 	5,  // 7: assay.v1.PreviewReplayRequest.filter:type_name -> assay.v1.ReplayFilter
-	27, // 8: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
+	28, // 8: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
 	20, // 9: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
 	20, // 10: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
 	20, // 11: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
 	1,  // 12: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
 	25, // 13: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
-	28, // 14: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
-	29, // 15: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
+	29, // 14: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
+	30, // 15: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
 	19, // 16: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
 	19, // 17: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
 	5,  // 18: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
 	0,  // 19: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
-	26, // 20: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
-	26, // 21: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
+	27, // 20: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
+	27, // 21: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
 	21, // 22: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
 	7,  // 23: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
 	22, // 24: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
@@ -2181,35 +2291,37 @@ var file_assay_v1_replays_proto_depIdxs = []int32{
 	24, // 28: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
 	23, // 29: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
 	23, // 30: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
-	30, // 31: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
-	30, // 32: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
-	27, // 33: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
-	27, // 34: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
-	27, // 35: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
-	27, // 36: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
-	31, // 37: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
+	31, // 31: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
+	31, // 32: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
+	28, // 33: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
+	28, // 34: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
+	28, // 35: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
+	28, // 36: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
+	32, // 37: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
 	1,  // 38: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
-	32, // 39: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
-	32, // 40: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
-	6,  // 41: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
-	9,  // 42: assay.v1.ReplayService.PreviewReplay:input_type -> assay.v1.PreviewReplayRequest
-	11, // 43: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
-	13, // 44: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
-	15, // 45: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
-	17, // 46: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
-	2,  // 47: assay.v1.ReplayService.ListUnprovenRecipes:input_type -> assay.v1.ListUnprovenRecipesRequest
-	8,  // 48: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
-	10, // 49: assay.v1.ReplayService.PreviewReplay:output_type -> assay.v1.PreviewReplayResponse
-	12, // 50: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
-	14, // 51: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
-	16, // 52: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
-	18, // 53: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
-	3,  // 54: assay.v1.ReplayService.ListUnprovenRecipes:output_type -> assay.v1.ListUnprovenRecipesResponse
-	48, // [48:55] is the sub-list for method output_type
-	41, // [41:48] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	33, // 39: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
+	33, // 40: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
+	26, // 41: assay.v1.ReplayImage.class_changes:type_name -> assay.v1.ClassChange
+	34, // 42: assay.v1.ClassChange.box:type_name -> assay.v1.Box
+	6,  // 43: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
+	9,  // 44: assay.v1.ReplayService.PreviewReplay:input_type -> assay.v1.PreviewReplayRequest
+	11, // 45: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
+	13, // 46: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
+	15, // 47: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
+	17, // 48: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
+	2,  // 49: assay.v1.ReplayService.ListUnprovenRecipes:input_type -> assay.v1.ListUnprovenRecipesRequest
+	8,  // 50: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
+	10, // 51: assay.v1.ReplayService.PreviewReplay:output_type -> assay.v1.PreviewReplayResponse
+	12, // 52: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
+	14, // 53: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
+	16, // 54: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
+	18, // 55: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
+	3,  // 56: assay.v1.ReplayService.ListUnprovenRecipes:output_type -> assay.v1.ListUnprovenRecipesResponse
+	50, // [50:57] is the sub-list for method output_type
+	43, // [43:50] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_replays_proto_init() }
@@ -2226,7 +2338,7 @@ func file_assay_v1_replays_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_replays_proto_rawDesc), len(file_assay_v1_replays_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

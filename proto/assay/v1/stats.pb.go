@@ -365,7 +365,12 @@ type StatsGroup struct {
 	// others.
 	Reason *string `protobuf:"bytes,23,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
 	// The number of first runs that were lost for `reason`. The rows add up to the total's first_runs minus first_pass.
-	Lost          *uint32 `protobuf:"varint,24,opt,name=lost,proto3,oneof" json:"lost,omitempty"`
+	Lost *uint32 `protobuf:"varint,24,opt,name=lost,proto3,oneof" json:"lost,omitempty"`
+	// The tool whose classifier gave `class`. It is set only when grouping by part_class, and only if the recipe has
+	// tools.
+	Tool *string `protobuf:"bytes,25,opt,name=tool,proto3,oneof" json:"tool,omitempty"`
+	// How often a classifier gave `class`. It is set only when grouping by part_class.
+	Sorted        *ClassCounts `protobuf:"bytes,26,opt,name=sorted,proto3,oneof" json:"sorted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -568,6 +573,76 @@ func (x *StatsGroup) GetLost() uint32 {
 	return 0
 }
 
+func (x *StatsGroup) GetTool() string {
+	if x != nil && x.Tool != nil {
+		return *x.Tool
+	}
+	return ""
+}
+
+func (x *StatsGroup) GetSorted() *ClassCounts {
+	if x != nil {
+		return x.Sorted
+	}
+	return nil
+}
+
+// How often a classifier gave one class. If an operator has given another class, that class counts instead.
+type ClassCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of regions or objects that have the class.
+	Regions uint32 `protobuf:"varint,1,opt,name=regions,proto3" json:"regions,omitempty"`
+	// The number of images that have at least one such region or object. A group has only one view, so this is also the
+	// number of parts.
+	Images        uint32 `protobuf:"varint,2,opt,name=images,proto3" json:"images,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClassCounts) Reset() {
+	*x = ClassCounts{}
+	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClassCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClassCounts) ProtoMessage() {}
+
+func (x *ClassCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClassCounts.ProtoReflect.Descriptor instead.
+func (*ClassCounts) Descriptor() ([]byte, []int) {
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ClassCounts) GetRegions() uint32 {
+	if x != nil {
+		return x.Regions
+	}
+	return 0
+}
+
+func (x *ClassCounts) GetImages() uint32 {
+	if x != nil {
+		return x.Images
+	}
+	return 0
+}
+
 // Counts the inspections of parts. An inspection is counted once it is complete or has timed out.
 type PartCounts struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -583,14 +658,17 @@ type PartCounts struct {
 	// The number of inspections in which the model passed a part that an operator then failed.
 	Escaped uint32 `protobuf:"varint,8,opt,name=escaped,proto3" json:"escaped,omitempty"`
 	// The number of inspections that cleared an earlier defect, although the part was not repaired.
-	Retested      uint32 `protobuf:"varint,9,opt,name=retested,proto3" json:"retested,omitempty"`
+	Retested uint32 `protobuf:"varint,9,opt,name=retested,proto3" json:"retested,omitempty"`
+	// The number of inspections that stopped a part which an operator then passed, and which was found to be bad later.
+	// None of them is in `escaped`, so the sum of both fields is the number of bad parts that passed.
+	FreedBad      uint32 `protobuf:"varint,10,opt,name=freed_bad,json=freedBad,proto3" json:"freed_bad,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PartCounts) Reset() {
 	*x = PartCounts{}
-	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	mi := &file_assay_v1_stats_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -602,7 +680,7 @@ func (x *PartCounts) String() string {
 func (*PartCounts) ProtoMessage() {}
 
 func (x *PartCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	mi := &file_assay_v1_stats_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -615,7 +693,7 @@ func (x *PartCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartCounts.ProtoReflect.Descriptor instead.
 func (*PartCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PartCounts) GetPass() uint32 {
@@ -681,6 +759,13 @@ func (x *PartCounts) GetRetested() uint32 {
 	return 0
 }
 
+func (x *PartCounts) GetFreedBad() uint32 {
+	if x != nil {
+		return x.FreedBad
+	}
+	return 0
+}
+
 // Defects, by what operators decided.
 type DefectCounts struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -695,7 +780,7 @@ type DefectCounts struct {
 
 func (x *DefectCounts) Reset() {
 	*x = DefectCounts{}
-	mi := &file_assay_v1_stats_proto_msgTypes[5]
+	mi := &file_assay_v1_stats_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +792,7 @@ func (x *DefectCounts) String() string {
 func (*DefectCounts) ProtoMessage() {}
 
 func (x *DefectCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[5]
+	mi := &file_assay_v1_stats_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +805,7 @@ func (x *DefectCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DefectCounts.ProtoReflect.Descriptor instead.
 func (*DefectCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DefectCounts) GetUndecided() uint32 {
@@ -767,7 +852,7 @@ type AnswerTimes struct {
 
 func (x *AnswerTimes) Reset() {
 	*x = AnswerTimes{}
-	mi := &file_assay_v1_stats_proto_msgTypes[6]
+	mi := &file_assay_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +864,7 @@ func (x *AnswerTimes) String() string {
 func (*AnswerTimes) ProtoMessage() {}
 
 func (x *AnswerTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[6]
+	mi := &file_assay_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +877,7 @@ func (x *AnswerTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerTimes.ProtoReflect.Descriptor instead.
 func (*AnswerTimes) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AnswerTimes) GetCount() uint32 {
@@ -838,7 +923,7 @@ type ControlLimits struct {
 
 func (x *ControlLimits) Reset() {
 	*x = ControlLimits{}
-	mi := &file_assay_v1_stats_proto_msgTypes[7]
+	mi := &file_assay_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +935,7 @@ func (x *ControlLimits) String() string {
 func (*ControlLimits) ProtoMessage() {}
 
 func (x *ControlLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[7]
+	mi := &file_assay_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +948,7 @@ func (x *ControlLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlLimits.ProtoReflect.Descriptor instead.
 func (*ControlLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ControlLimits) GetLower() float64 {
@@ -925,7 +1010,7 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x10false_call_share\x18\a \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efalseCallShare\x124\n" +
 	"\aanswers\x18\b \x01(\v2\x15.assay.v1.AnswerTimesH\x00R\aanswers\x88\x01\x01B\n" +
 	"\n" +
-	"\b_answers\"\xf4\b\n" +
+	"\b_answers\"\xd5\t\n" +
 	"\n" +
 	"StatsGroup\x12\x17\n" +
 	"\x04line\x18\x01 \x01(\tH\x00R\x04line\x88\x01\x01\x12\x1d\n" +
@@ -953,7 +1038,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x06region\x18\x15 \x01(\tH\vR\x06region\x88\x01\x01\x12\x19\n" +
 	"\x05value\x18\x16 \x01(\tH\fR\x05value\x88\x01\x01\x12\x1b\n" +
 	"\x06reason\x18\x17 \x01(\tH\rR\x06reason\x88\x01\x01\x12\x17\n" +
-	"\x04lost\x18\x18 \x01(\rH\x0eR\x04lost\x88\x01\x01B\a\n" +
+	"\x04lost\x18\x18 \x01(\rH\x0eR\x04lost\x88\x01\x01\x12\x17\n" +
+	"\x04tool\x18\x19 \x01(\tH\x0fR\x04tool\x88\x01\x01\x122\n" +
+	"\x06sorted\x18\x1a \x01(\v2\x15.assay.v1.ClassCountsH\x10R\x06sorted\x88\x01\x01B\a\n" +
 	"\x05_lineB\n" +
 	"\n" +
 	"\b_stationB\t\n" +
@@ -971,7 +1058,12 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\a_regionB\b\n" +
 	"\x06_valueB\t\n" +
 	"\a_reasonB\a\n" +
-	"\x05_lost\"\x83\x02\n" +
+	"\x05_lostB\a\n" +
+	"\x05_toolB\t\n" +
+	"\a_sorted\"?\n" +
+	"\vClassCounts\x12\x18\n" +
+	"\aregions\x18\x01 \x01(\rR\aregions\x12\x16\n" +
+	"\x06images\x18\x02 \x01(\rR\x06images\"\xa0\x02\n" +
 	"\n" +
 	"PartCounts\x12\x12\n" +
 	"\x04pass\x18\x01 \x01(\rR\x04pass\x12\x16\n" +
@@ -985,7 +1077,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\n" +
 	"first_good\x18\a \x01(\rR\tfirstGood\x12\x18\n" +
 	"\aescaped\x18\b \x01(\rR\aescaped\x12\x1a\n" +
-	"\bretested\x18\t \x01(\rR\bretested\"y\n" +
+	"\bretested\x18\t \x01(\rR\bretested\x12\x1b\n" +
+	"\tfreed_bad\x18\n" +
+	" \x01(\rR\bfreedBad\"y\n" +
 	"\fDefectCounts\x12\x1c\n" +
 	"\tundecided\x18\x01 \x01(\rR\tundecided\x12\x1f\n" +
 	"\vfalse_calls\x18\x02 \x01(\rR\n" +
@@ -1017,52 +1111,54 @@ func file_assay_v1_stats_proto_rawDescGZIP() []byte {
 	return file_assay_v1_stats_proto_rawDescData
 }
 
-var file_assay_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_assay_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_stats_proto_goTypes = []any{
 	(*GetStatsRequest)(nil),        // 0: assay.v1.GetStatsRequest
 	(*StatsReport)(nil),            // 1: assay.v1.StatsReport
 	(*StatsFigures)(nil),           // 2: assay.v1.StatsFigures
 	(*StatsGroup)(nil),             // 3: assay.v1.StatsGroup
-	(*PartCounts)(nil),             // 4: assay.v1.PartCounts
-	(*DefectCounts)(nil),           // 5: assay.v1.DefectCounts
-	(*AnswerTimes)(nil),            // 6: assay.v1.AnswerTimes
-	(*ControlLimits)(nil),          // 7: assay.v1.ControlLimits
-	(*timestamppb.Timestamp)(nil),  // 8: google.protobuf.Timestamp
-	(*wrapperspb.DoubleValue)(nil), // 9: google.protobuf.DoubleValue
-	(*Box)(nil),                    // 10: assay.v1.Box
+	(*ClassCounts)(nil),            // 4: assay.v1.ClassCounts
+	(*PartCounts)(nil),             // 5: assay.v1.PartCounts
+	(*DefectCounts)(nil),           // 6: assay.v1.DefectCounts
+	(*AnswerTimes)(nil),            // 7: assay.v1.AnswerTimes
+	(*ControlLimits)(nil),          // 8: assay.v1.ControlLimits
+	(*timestamppb.Timestamp)(nil),  // 9: google.protobuf.Timestamp
+	(*wrapperspb.DoubleValue)(nil), // 10: google.protobuf.DoubleValue
+	(*Box)(nil),                    // 11: assay.v1.Box
 }
 var file_assay_v1_stats_proto_depIdxs = []int32{
-	8,  // 0: assay.v1.GetStatsRequest.at:type_name -> google.protobuf.Timestamp
-	8,  // 1: assay.v1.StatsReport.from:type_name -> google.protobuf.Timestamp
-	8,  // 2: assay.v1.StatsReport.to:type_name -> google.protobuf.Timestamp
-	8,  // 3: assay.v1.StatsReport.now:type_name -> google.protobuf.Timestamp
+	9,  // 0: assay.v1.GetStatsRequest.at:type_name -> google.protobuf.Timestamp
+	9,  // 1: assay.v1.StatsReport.from:type_name -> google.protobuf.Timestamp
+	9,  // 2: assay.v1.StatsReport.to:type_name -> google.protobuf.Timestamp
+	9,  // 3: assay.v1.StatsReport.now:type_name -> google.protobuf.Timestamp
 	2,  // 4: assay.v1.StatsReport.total:type_name -> assay.v1.StatsFigures
 	3,  // 5: assay.v1.StatsReport.groups:type_name -> assay.v1.StatsGroup
-	4,  // 6: assay.v1.StatsFigures.parts:type_name -> assay.v1.PartCounts
-	9,  // 7: assay.v1.StatsFigures.first_pass_yield:type_name -> google.protobuf.DoubleValue
-	9,  // 8: assay.v1.StatsFigures.yield_after_review:type_name -> google.protobuf.DoubleValue
-	9,  // 9: assay.v1.StatsFigures.failed_share:type_name -> google.protobuf.DoubleValue
-	5,  // 10: assay.v1.StatsFigures.defects:type_name -> assay.v1.DefectCounts
-	9,  // 11: assay.v1.StatsFigures.false_call_share:type_name -> google.protobuf.DoubleValue
-	6,  // 12: assay.v1.StatsFigures.answers:type_name -> assay.v1.AnswerTimes
-	8,  // 13: assay.v1.StatsGroup.from:type_name -> google.protobuf.Timestamp
-	8,  // 14: assay.v1.StatsGroup.to:type_name -> google.protobuf.Timestamp
-	10, // 15: assay.v1.StatsGroup.area:type_name -> assay.v1.Box
-	4,  // 16: assay.v1.StatsGroup.parts:type_name -> assay.v1.PartCounts
-	9,  // 17: assay.v1.StatsGroup.first_pass_yield:type_name -> google.protobuf.DoubleValue
-	9,  // 18: assay.v1.StatsGroup.yield_after_review:type_name -> google.protobuf.DoubleValue
-	9,  // 19: assay.v1.StatsGroup.failed_share:type_name -> google.protobuf.DoubleValue
-	5,  // 20: assay.v1.StatsGroup.defects:type_name -> assay.v1.DefectCounts
-	9,  // 21: assay.v1.StatsGroup.false_call_share:type_name -> google.protobuf.DoubleValue
-	6,  // 22: assay.v1.StatsGroup.answers:type_name -> assay.v1.AnswerTimes
-	7,  // 23: assay.v1.StatsGroup.limits:type_name -> assay.v1.ControlLimits
-	0,  // 24: assay.v1.StatsService.GetStats:input_type -> assay.v1.GetStatsRequest
-	1,  // 25: assay.v1.StatsService.GetStats:output_type -> assay.v1.StatsReport
-	25, // [25:26] is the sub-list for method output_type
-	24, // [24:25] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	5,  // 6: assay.v1.StatsFigures.parts:type_name -> assay.v1.PartCounts
+	10, // 7: assay.v1.StatsFigures.first_pass_yield:type_name -> google.protobuf.DoubleValue
+	10, // 8: assay.v1.StatsFigures.yield_after_review:type_name -> google.protobuf.DoubleValue
+	10, // 9: assay.v1.StatsFigures.failed_share:type_name -> google.protobuf.DoubleValue
+	6,  // 10: assay.v1.StatsFigures.defects:type_name -> assay.v1.DefectCounts
+	10, // 11: assay.v1.StatsFigures.false_call_share:type_name -> google.protobuf.DoubleValue
+	7,  // 12: assay.v1.StatsFigures.answers:type_name -> assay.v1.AnswerTimes
+	9,  // 13: assay.v1.StatsGroup.from:type_name -> google.protobuf.Timestamp
+	9,  // 14: assay.v1.StatsGroup.to:type_name -> google.protobuf.Timestamp
+	11, // 15: assay.v1.StatsGroup.area:type_name -> assay.v1.Box
+	5,  // 16: assay.v1.StatsGroup.parts:type_name -> assay.v1.PartCounts
+	10, // 17: assay.v1.StatsGroup.first_pass_yield:type_name -> google.protobuf.DoubleValue
+	10, // 18: assay.v1.StatsGroup.yield_after_review:type_name -> google.protobuf.DoubleValue
+	10, // 19: assay.v1.StatsGroup.failed_share:type_name -> google.protobuf.DoubleValue
+	6,  // 20: assay.v1.StatsGroup.defects:type_name -> assay.v1.DefectCounts
+	10, // 21: assay.v1.StatsGroup.false_call_share:type_name -> google.protobuf.DoubleValue
+	7,  // 22: assay.v1.StatsGroup.answers:type_name -> assay.v1.AnswerTimes
+	8,  // 23: assay.v1.StatsGroup.limits:type_name -> assay.v1.ControlLimits
+	4,  // 24: assay.v1.StatsGroup.sorted:type_name -> assay.v1.ClassCounts
+	0,  // 25: assay.v1.StatsService.GetStats:input_type -> assay.v1.GetStatsRequest
+	1,  // 26: assay.v1.StatsService.GetStats:output_type -> assay.v1.StatsReport
+	26, // [26:27] is the sub-list for method output_type
+	25, // [25:26] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_stats_proto_init() }
@@ -1080,7 +1176,7 @@ func file_assay_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_stats_proto_rawDesc), len(file_assay_v1_stats_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

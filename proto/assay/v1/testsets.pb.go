@@ -1619,6 +1619,9 @@ type UpdateTestItemsRequest struct {
 	// The requester's name. With a credential, its name is recorded instead.
 	By     string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
 	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Set this if nobody has looked at each image, for example when changing all unlabelled images. It is implied if there
+	// are several items.
+	InBulk bool `protobuf:"varint,60,opt,name=in_bulk,json=inBulk,proto3" json:"in_bulk,omitempty"`
 	// The number of the new class for each named region. The number 0 removes a region's class. An image becomes bad if a
 	// class may not pass in its region, and an unlabelled image becomes good once all its regions have a class that may
 	// pass. Changing or removing a class follows the same rules as removing a box. Do not combine this with `truth`.
@@ -1718,6 +1721,13 @@ func (x *UpdateTestItemsRequest) GetReason() string {
 	return ""
 }
 
+func (x *UpdateTestItemsRequest) GetInBulk() bool {
+	if x != nil {
+		return x.InBulk
+	}
+	return false
+}
+
 func (x *UpdateTestItemsRequest) GetClasses() map[string]int32 {
 	if x != nil {
 		return x.Classes
@@ -1743,8 +1753,12 @@ type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
 	Updated int32 `protobuf:"varint,1,opt,name=updated,proto3" json:"updated,omitempty"`
-	// The serials or ids of the unlabelled images that did not get the label GOOD, because their parts were judged bad.
-	LeftOut       []string `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	// The serials or ids of the images that did not get the label GOOD, because their parts were judged bad or did not
+	// pass. Nothing else about these images has changed either.
+	LeftOut []string `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	// Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's
+	// id, and its value is the name in left_out.
+	NotPassed     map[string]string `protobuf:"bytes,3,rep,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1789,6 +1803,13 @@ func (x *UpdateTestItemsResponse) GetUpdated() int32 {
 func (x *UpdateTestItemsResponse) GetLeftOut() []string {
 	if x != nil {
 		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *UpdateTestItemsResponse) GetNotPassed() map[string]string {
+	if x != nil {
+		return x.NotPassed
 	}
 	return nil
 }
@@ -1909,7 +1930,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xd0\x03\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xe9\x03\n" +
 	"\x16UpdateTestItemsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
@@ -1918,16 +1939,22 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\tset_boxes\x18\x05 \x01(\bR\bsetBoxes\x12#\n" +
 	"\x05boxes\x18\x06 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x0e\n" +
 	"\x02by\x18\a \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\b \x01(\tR\x06reason\x12G\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x17\n" +
+	"\ain_bulk\x18< \x01(\bR\x06inBulk\x12G\n" +
 	"\aclasses\x18( \x03(\v2-.assay.v1.UpdateTestItemsRequest.ClassesEntryR\aclasses\x12\x12\n" +
 	"\x04yaml\x18) \x01(\tR\x04yaml\x12<\n" +
 	"\x0eobject_classes\x18* \x03(\v2\x15.assay.v1.ObjectClassR\robjectClasses\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"N\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xdd\x01\n" +
 	"\x17UpdateTestItemsResponse\x12\x18\n" +
 	"\aupdated\x18\x01 \x01(\x05R\aupdated\x12\x19\n" +
-	"\bleft_out\x18\x02 \x03(\tR\aleftOut*\x98\x01\n" +
+	"\bleft_out\x18\x02 \x03(\tR\aleftOut\x12O\n" +
+	"\n" +
+	"not_passed\x18\x03 \x03(\v20.assay.v1.UpdateTestItemsResponse.NotPassedEntryR\tnotPassed\x1a<\n" +
+	"\x0eNotPassedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x98\x01\n" +
 	"\bTestKind\x12\x19\n" +
 	"\x15TEST_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10TEST_KIND_ESCAPE\x10\x01\x12\x14\n" +
@@ -1962,7 +1989,7 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
 	(ImageUse)(0),                   // 1: assay.v1.ImageUse
@@ -1988,60 +2015,62 @@ var file_assay_v1_testsets_proto_goTypes = []any{
 	(*UpdateTestItemsRequest)(nil),  // 21: assay.v1.UpdateTestItemsRequest
 	(*UpdateTestItemsResponse)(nil), // 22: assay.v1.UpdateTestItemsResponse
 	nil,                             // 23: assay.v1.UpdateTestItemsRequest.ClassesEntry
-	(*FrameKey)(nil),                // 24: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 25: assay.v1.ImageInfo
-	(*Box)(nil),                     // 26: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 27: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 28: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 29: assay.v1.LabelledFile
-	(Truth)(0),                      // 30: assay.v1.Truth
+	nil,                             // 24: assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	(*FrameKey)(nil),                // 25: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 26: assay.v1.ImageInfo
+	(*Box)(nil),                     // 27: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 28: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 29: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 30: assay.v1.LabelledFile
+	(Truth)(0),                      // 31: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
 	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	24, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	25, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	26, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	27, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	25, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	26, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	27, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	28, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
 	5,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
-	26, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
-	26, // 10: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
+	27, // 9: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	27, // 10: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
 	3,  // 11: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
 	3,  // 12: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
 	4,  // 13: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
 	3,  // 14: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	28, // 15: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	29, // 15: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
 	11, // 16: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
 	15, // 17: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	29, // 18: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	30, // 18: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
 	1,  // 19: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
 	11, // 20: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	30, // 21: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	31, // 21: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
 	1,  // 22: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	26, // 23: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	27, // 23: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
 	23, // 24: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
 	6,  // 25: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
-	7,  // 26: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	9,  // 27: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	12, // 28: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	14, // 29: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	17, // 30: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	19, // 31: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	21, // 32: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	8,  // 33: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	10, // 34: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	13, // 35: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	16, // 36: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	18, // 37: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	20, // 38: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	22, // 39: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	33, // [33:40] is the sub-list for method output_type
-	26, // [26:33] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	24, // 26: assay.v1.UpdateTestItemsResponse.not_passed:type_name -> assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	7,  // 27: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	9,  // 28: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	12, // 29: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	14, // 30: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	17, // 31: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	19, // 32: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	21, // 33: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	8,  // 34: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	10, // 35: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	13, // 36: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	16, // 37: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	18, // 38: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	20, // 39: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	22, // 40: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	34, // [34:41] is the sub-list for method output_type
+	27, // [27:34] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -2065,7 +2094,7 @@ func file_assay_v1_testsets_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -54,7 +54,8 @@ type TestSetServiceClient interface {
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
 	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
 	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part
-	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out. An image of a
+	// production part that did not pass becomes good only through a request for that one image, and is left out of others.
 	UpdateTestItems(ctx context.Context, in *UpdateTestItemsRequest, opts ...grpc.CallOption) (*UpdateTestItemsResponse, error)
 }
 
@@ -165,7 +166,8 @@ type TestSetServiceServer interface {
 	// image good, removing a box, and moving a labelled image from testing to teaching need a reason if the image is bad,
 	// and an admin if the recipe has a release rule. Under such a rule, every change that takes an image out of one of
 	// its counts needs a reason. The label GOOD is refused with FAILED_PRECONDITION if an operator has judged the part
-	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out.
+	// bad, alone or in bulk. If that image has no label and others can be confirmed, it is only left out. An image of a
+	// production part that did not pass becomes good only through a request for that one image, and is left out of others.
 	UpdateTestItems(context.Context, *UpdateTestItemsRequest) (*UpdateTestItemsResponse, error)
 	mustEmbedUnimplementedTestSetServiceServer()
 }

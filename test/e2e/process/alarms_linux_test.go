@@ -64,7 +64,7 @@ func waitAlarms(n *testutil.Node, kinds ...alarm.Kind) {
 // ruleKinds returns the kinds of alarm that this test triggers.
 func ruleKinds() []alarm.Kind {
 	return slices.DeleteFunc(alarm.Kinds(), func(k alarm.Kind) bool {
-		return k.OfChallenge() || k == alarm.CameraAway || k == alarm.ValueDrift ||
+		return k.HasNoRule() || k == alarm.CameraAway || k == alarm.ValueDrift ||
 			k == alarm.NotJudged || k == alarm.LowYield
 	})
 }

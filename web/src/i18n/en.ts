@@ -1,4 +1,5 @@
 // The English texts of the operator's views.
+import { earlierExpiryOf } from '../alarms/subjects.ts'
 import type { StandingFinding } from '../wire.gen.ts'
 import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
@@ -545,6 +546,7 @@ export const en = (part: string) => ({
     retested: (n: string) => `${n} passed a retest without repair`,
     afterReview: 'Yield after review',
     undecidedParts: (n: string) => `${n} undecided`,
+    freedBad: (n: string) => `${n} of them freed by a person`,
     foundByPeople: 'found in review so far',
     late: (n: string) => `${n} too late`,
     by: {
@@ -638,6 +640,13 @@ export const en = (part: string) => ({
       low_yield: {
         title: () => 'The first-pass yield is low.',
         hint: 'The tab Line names the reasons.',
+      },
+      expiry_corrected: {
+        title: (subject: string) => {
+          const { lot, expiry, parts } = earlierExpiryOf(subject)
+          return `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`
+        },
+        hint: 'Find them in the lot’s export of results, and check their date. Acknowledging ends this alarm.',
       },
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
@@ -819,6 +828,14 @@ export const en = (part: string) => ({
       reason: 'Parts were lost without an alarm',
       done: 'The alarms are on for this line’s next parts. Their limits are under System > Alarms.',
     },
+  },
+  partClasses: {
+    title: 'Parts by class',
+    class: 'Class',
+    parts: 'Parts',
+    items: 'Regions or objects',
+    share: 'Share',
+    inParts: 'In this many parts',
   },
   lotReport: {
     title: 'Lot report',

@@ -1,3 +1,4 @@
+import { earlierExpiryOf } from '../alarms/subjects.ts'
 import { causes } from './causes.zh.ts'
 import type { Texts } from './en.ts'
 
@@ -511,6 +512,7 @@ export const zh = (part: string): Texts => ({
     retested: (n) => `${n} 件未维修即复测通过`,
     afterReview: '复判后良率',
     undecidedParts: (n) => `${n} 件待定`,
+    freedBad: (n) => `其中 ${n} 件由人工放行`,
     foundByPeople: '目前经复判发现',
     late: (n) => `${n} 次超时`,
     by: {
@@ -595,6 +597,13 @@ export const zh = (part: string): Texts => ({
     kinds: {
       not_judged: { title: () => '连续多个工件未判定。', hint: '请在“产线”页查看原因。' },
       low_yield: { title: () => '直通率过低。', hint: '请在“产线”页查看原因。' },
+      expiry_corrected: {
+        title: (subject) => {
+          const { lot, expiry, parts } = earlierExpiryOf(subject)
+          return `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`
+        },
+        hint: '请在该批次的结果导出中找到这些工件，并核对其日期。确认后此报警即结束。',
+      },
       value_drift: {
         title: (value) => `${value} 正向限值漂移。`,
         hint: '请检查前道工序，并测量标准件。',
@@ -765,6 +774,14 @@ export const zh = (part: string): Texts => ({
       reason: '工件损失时没有报警',
       done: '已为本产线的后续工件开启报警。可在“系统 > 报警”中修改限值。',
     },
+  },
+  partClasses: {
+    title: '各类别工件数',
+    class: '类别',
+    parts: '工件数',
+    items: '区域或物体数',
+    share: '占比',
+    inParts: '所在工件数',
   },
   lotReport: {
     title: '批次报告',

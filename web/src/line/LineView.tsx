@@ -14,6 +14,7 @@ import { formatDateAndClock, isOver } from './format.ts'
 import { Losses } from './Losses.tsx'
 import { LostParts } from './LostParts.tsx'
 import { LotDialog, LotReport } from './LotReport.tsx'
+import { PartClasses } from './PartClasses.tsx'
 import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
 import { Totals } from './Totals.tsx'
@@ -80,6 +81,7 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
           </div>
           <Groupings data={data} />
           <div className="line-cards" inert={isOutdated}>
+            <PartClasses groups={data.partClasses} />
             <YieldChart data={data} />
             <Pareto data={data} />
             <DefectMap data={data} />

@@ -24,6 +24,7 @@ import {
   undecided,
 } from './format.ts'
 import { Losses } from './Losses.tsx'
+import { PartClasses } from './PartClasses.tsx'
 import { PlainTable } from './PlainTable.tsx'
 import { Totals } from './Totals.tsx'
 
@@ -63,10 +64,11 @@ async function loadLot(filter: LotName) {
   }
   const query = { ...filter, page_size: listedFrames }
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
-  const [counts, losses, classes, { recipes }, held, waiting, measured] = await Promise.all([
+  const [counts, losses, classes, sorted, { recipes }, held, waiting, measured] = await Promise.all([
     stats({ ...all, by: 'station' }),
     stats({ ...all, by: 'named_reason' }),
     stats({ ...all, by: 'class' }),
+    stats({ ...all, by: 'part_class' }),
     call('GET /v1/recipes'),
     call('GET /v1/results', { query: { ...query, held: true } }),
     call('GET /v1/results', { query: { ...query, open: true } }),
@@ -78,6 +80,7 @@ async function loadLot(filter: LotName) {
     counts,
     losses,
     classes: classes.groups,
+    partClasses: sorted.groups,
     recipes: recipes.filter(({ ref }) => products.includes(ref.name)),
     held,
     waiting,
@@ -178,6 +181,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
           ])}
         />
       </Section>
+      <PartClasses groups={lot.partClasses} />
       <Losses data={lot} />
       <Capabilities {...lot.measured} />
       <Pareto data={lot} />

@@ -26,6 +26,8 @@ interface Props {
   previous?: { title: string; figures: StatsFigures }
 }
 
+const badPassed = ({ parts }: StatsFigures) => parts.escaped + parts.freedBad
+
 /** The four figures of a period or a lot. All of them count parts, and none counts defects. */
 export function Totals({ figures, filter, previous }: Props) {
   const { statistics: text, losses } = useApp().t
@@ -64,10 +66,13 @@ export function Totals({ figures, filter, previous }: Props) {
     },
     {
       title: losses.kinds.bad_passed!,
-      value: (it) => formatCount(it.parts.escaped),
-      details: [text.foundByPeople],
+      value: (it) => formatCount(badPassed(it)),
+      details: [
+        text.foundByPeople,
+        parts.freedBad > 0 && text.freedBad(formatCount(parts.freedBad)),
+      ],
       link: href('line', { ...filter, reason: 'bad_passed' }),
-      isAlarming: parts.escaped > 0,
+      isAlarming: badPassed(figures) > 0,
     },
   ]
   return (

@@ -45,6 +45,8 @@ export interface LineData {
   /** The lost parts by their reason. */
   losses: StatsReport
   classes: StatsGroup[]
+  /** The classes that classifiers have given. In contrast, `classes` has those of defects. */
+  partClasses: StatsGroup[]
   locations: StatsGroup[]
   stations: StationState[]
   recipes: Recipe[]
@@ -146,12 +148,13 @@ export async function loadLine(params: Params): Promise<LineData> {
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
   const byRecipe = stats({ ...filter, by: 'recipe' })
-  const [samples, previous, losses, classes, locations, { recipes }, ran, events, stations] =
+  const [samples, previous, losses, classes, sorted, locations, { recipes }, ran, events, stations] =
     await Promise.all([
       loadSamples(filter, period, params.by),
       stats({ ...where, ...before }),
       stats({ ...filter, by: 'named_reason' }),
       stats({ ...filter, by: 'class' }),
+      stats({ ...filter, by: 'part_class' }),
       stats({ ...filter, by: 'location' }),
       call('GET /v1/recipes'),
       byRecipe,
@@ -172,6 +175,7 @@ export async function loadLine(params: Params): Promise<LineData> {
     previous,
     losses,
     classes: classes.groups,
+    partClasses: sorted.groups,
     locations: locations.groups,
     stations,
     recipes: recipesIn([...ran.groups, ...locations.groups], recipes),

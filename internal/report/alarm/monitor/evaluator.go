@@ -164,7 +164,7 @@ func (e *evaluator) setActive(active []alarm.Alarm) {
 	e.m.recorded = active
 	e.resolved = e.state.Resolved
 	e.active = slices.DeleteFunc(applyEvents(active, e.pending),
-		func(a alarm.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() })
+		func(a alarm.Alarm) bool { return a.Node != e.node || a.Kind.HasNoRule() })
 }
 
 func (e *evaluator) save(ctx context.Context) error {

@@ -89,7 +89,7 @@ func (s SQLStore) RecordAlarms(ctx context.Context, events ...alarm.Alarm) error
 }
 
 // AcknowledgeAlarms acknowledges the active alarms among ids and returns them. It does not overwrite an earlier
-// acknowledgement.
+// acknowledgement. An ExpiryCorrected alarm is also cleared, because nothing that happens on the line could end it.
 func (s SQLStore) AcknowledgeAlarms(
 	ctx context.Context,
 	ids []string,
@@ -115,6 +115,11 @@ func (s SQLStore) AcknowledgeAlarms(
 			if err := t.Update("alarms", set, store.Column{"id", a.ID}); err != nil {
 				return err
 			}
+			if a.Kind == alarm.ExpiryCorrected {
+				if err := t.RecordAlarms([]alarm.Alarm{{ID: a.ID, ClearedAt: a.AcknowledgedAt}}); err != nil {
+					return err
+				}
+			}
 			entries = append(entries, inspection.AuditEntry{
 				Action:  "alarm.acknowledge",
 				Actor:   inspection.Actor{Name: by},
@@ -127,6 +132,7 @@ func (s SQLStore) AcknowledgeAlarms(
 	if err != nil {
 		return nil, fmt.Errorf("store: acknowledge alarms: %w", err)
 	}
+	s.DB().Notify()
 	return active, nil
 }
 

@@ -3,3 +3,23 @@
 
 -- Proposals no longer exist. The version and the draft of one that was waiting stay, and can be released.
 DROP TABLE learning_reports;
+
+-- These columns are stats.FreedFrames and stats.Parts.FreedBad (ADR 0183).
+ALTER TABLE parts ADD COLUMN freed INTEGER NOT NULL DEFAULT 0;
+ALTER TABLE stats_parts ADD COLUMN freed_bad INTEGER NOT NULL DEFAULT 0;
+
+-- See stats.ClassCounts.
+CREATE TABLE stats_classes (
+    step    INTEGER NOT NULL,
+    line    TEXT NOT NULL,
+    station TEXT NOT NULL,
+    recipe  TEXT NOT NULL,
+    lot     TEXT NOT NULL,
+    node    TEXT NOT NULL,
+    tool    TEXT NOT NULL,
+    view    TEXT NOT NULL,
+    class   TEXT NOT NULL,
+    regions INTEGER NOT NULL,
+    images  INTEGER NOT NULL,
+    PRIMARY KEY (step, line, station, recipe, lot, node, tool, view, class)
+) WITHOUT ROWID;

@@ -54,7 +54,23 @@ export function CollectButton({ summary }: { summary: CollectionSummary }) {
   )
 }
 
-/** The images without a label. One press confirms only those that are on the page. */
+const unlabelled = ({ entries }: ShownSet) =>
+  entries.filter(({ item }) => labelOf(item) === 'unlabelled').sort((a, b) => b.score! - a.score!)
+
+/** The unlabelled images of parts that the line has stopped. The node lets nobody confirm these in bulk. */
+export function NotPassed() {
+  const text = useTexts(texts).collect
+  const entries = unlabelled(useShownSet()).filter(({ notPassed }) => notPassed)
+  if (entries.length === 0) return null
+  return (
+    <Card title={text.notPassed(entries.length)}>
+      <p className="muted">{text.notPassedHint}</p>
+      <ImageGrid label={text.notPassedImages} entries={entries} pageSize={48} selectable />
+    </Card>
+  )
+}
+
+/** The other images without a label. One press confirms only those that are on the page. */
 export function Collected({ summary }: { summary: CollectionSummary }) {
   const { collect: text, leftOut: describeLeftOut } = useTexts(texts)
   const set = useShownSet()
@@ -62,9 +78,7 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
   const request = useRequest()
   const prompt = useReasonPrompt()
   const [leftOut, setLeftOut] = useState<string[]>([])
-  const entries = set.entries
-    .filter(({ item }) => labelOf(item) === 'unlabelled')
-    .sort((a, b) => b.score! - a.score!)
+  const entries = unlabelled(set).filter(({ notPassed }) => !notPassed)
   if (entries.length + summary.toCollect === 0) return null
 
   // While images arrive or get their scores, one that nobody has seen could slip into the grid.
@@ -82,6 +96,7 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
         items,
         ...actions.good.change,
         ...(teaches && actions.teaching.change),
+        inBulk: true,
         by: user.by,
         reason,
       }

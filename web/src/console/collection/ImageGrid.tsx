@@ -34,12 +34,16 @@ export function EntryStatus({ entry: { item, outcome, verdict } }: { entry: Entr
   return <Status tone={outcome === 'TEST_OUTCOME_MISSED' ? 'bad' : 'warning'}>{mistake}</Status>
 }
 
-/** A mistake is enlarged around what the product has called and what a person has marked. Other images are whole. */
-function TileImage({ entry: { item, outcome, verdict, marks: called = [] } }: { entry: Entry }) {
+/**
+ * A mistake, or a part that did not pass, is enlarged around what the product has called and what a person has marked.
+ * Other images are whole.
+ */
+function TileImage({ entry }: { entry: Entry }) {
+  const { item, outcome, verdict, notPassed, marks: called = [] } = entry
   const { name } = useShownSet()
   const isMistake = outcome === 'TEST_OUTCOME_MISSED' || outcome === 'TEST_OUTCOME_FLAGGED'
   const boxes = [...called, ...item.boxes]
-  if (!isMistake || boxes.length === 0 || !item.image?.width) {
+  if (!(isMistake || notPassed) || boxes.length === 0 || !item.image?.width) {
     return <QueuedImage lazy alt="" src={itemURL(name, item, 240)} />
   }
   // In an image that passes, the product's box is only a guess. Enlarging it alone could cut off the real defect.
@@ -143,7 +147,7 @@ export function ImageGrid({ label, entries, pageSize, children, ...props }: Prop
           <>
             <Button onClick={() => setChosen([])}>{text.unselect(selected.length)}</Button>
             <span className="grow" />
-            <ItemActions items={selected} onDone={() => setChosen([])} />
+            <ItemActions items={selected} inBulk onDone={() => setChosen([])} />
           </>
         ) : (
           children?.(shown)

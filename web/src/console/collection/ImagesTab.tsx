@@ -14,7 +14,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { AddImages } from './AddImages.tsx'
 import { AllImages } from './AllImages.tsx'
-import { CollectButton, Collected } from './Collect.tsx'
+import { CollectButton, Collected, NotPassed } from './Collect.tsx'
 import { SetContext, type ShownSet } from './context.ts'
 import { ImageDialog, type Tour } from './ImageDialog.tsx'
 import './style.css'
@@ -146,6 +146,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
             <TestProgress summary={summary.pending > 0 ? summary : (baseline ?? summary)} />
             {active?.ejectOnly && <NeedsBadImages summary={summary} />}
             <Collected summary={summary} />
+            <NotPassed />
             {canChange && offersLimits(summary, draft) && (
               <WiderLimits key={draft} onWidened={showDraft} />
             )}

@@ -15,11 +15,13 @@ interface Props {
   items: TestItem[]
   /** The actions to offer. By default, these are all that apply. */
   only?: ActionName[]
+  /** The images were chosen in a grid, where their marks may not be in sight. */
+  inBulk?: boolean
   onDone?(action: ActionName): void
 }
 
 /** The buttons that change the label, the use or the boxes of one image or of many. */
-export function ItemActions({ items, only, onDone }: Props) {
+export function ItemActions({ items, only, inBulk, onDone }: Props) {
   const text = useTexts(texts)
   const { name, isCollection, user, reload } = useShownSet()
   const request = useRequest()
@@ -35,7 +37,7 @@ export function ItemActions({ items, only, onDone }: Props) {
     if (change) {
       const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
         path,
-        body: { ...body, ...change },
+        body: { ...body, ...change, inBulk },
       })
       if (leftOut.length > 0) {
         reload()

@@ -39,6 +39,18 @@ const nameOf = (image: ReplayImage) =>
 const Verdict = ({ of }: { of: Judgement | null }) =>
   of ? <VerdictBadge verdict={parseVerdict(of.verdict)} /> : <span>–</span>
 
+/** Each pair of classes once, such as "banana → orange". */
+function ClassChanges({ of }: { of: ReplayImage }) {
+  const { t } = useApp()
+  const label = (name: string) => (name === 'unsure' ? builtInLabel(name, t) : name)
+  const pairs = of.classChanges.map(({ before, after }) => `${label(before)} → ${label(after)}`)
+  return [...new Set(pairs)].map((pair) => (
+    <Status key={pair} tone="warning">
+      {pair}
+    </Status>
+  ))
+}
+
 const roundOutwards = ({ x1, y1, x2, y2 }: Box): Box => ({
   x1: Math.floor(x1),
   y1: Math.floor(y1),
@@ -76,7 +88,10 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
           label={nameOf(image)}
           size={size ?? undefined}
           crop={crop}
-          marks={called.map((it) => ({ box: it.box, className: classOf(it.verdict) }))}
+          marks={[
+            ...image.classChanges.map((it) => ({ box: it.box, className: 'drawn' })),
+            ...called.map((it) => ({ box: it.box, className: classOf(it.verdict) })),
+          ]}
         />
         <div className="button-row">
           {called.map((it) => (
@@ -109,6 +124,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
         <h3>{nameOf(image)}</h3>
         <Status tone="neutral">{text.truth[truth]}</Status>
         {image.lost && <Status tone="bad">{text.newEscape}</Status>}
+        <ClassChanges of={image} />
         {image.learned && <Status tone="neutral">{text.wasLearned}</Status>}
         <span className="grow" />
         {crop && <Button onClick={() => setCrop(undefined)}>{text.wholeImage}</Button>}
@@ -148,6 +164,7 @@ function Gallery({ images, ...props }: Props & { images: ReplayImage[] }) {
               {it.baseline && <span>→</span>}
               <Verdict of={it.draft} />
             </span>
+            <ClassChanges of={it} />
           </button>
         ))}
       </div>
@@ -170,7 +187,7 @@ export function ReplayImages({ replay, recipe, report }: Props & { report: Repla
     apiURL('/v1/replays/{id}/images', { path: { id: replay.id }, query: { state, page_size: 24 } }),
     replay.endedAt ? 60_000 : 10_000,
   )
-  // A live replay keeps the images of changed verdicts only.
+  // A live replay keeps the images of changed results only.
   const hasImages = state === 'changed' || (state === 'same' && !replay.live)
   return (
     <>

@@ -177,6 +177,7 @@ function Report({ replay, report, withCounts }: ReportProps) {
       <dl>
         {figure(text.judged, `${images - missing - unjudged} / ${images}`)}
         {figure(text.changed, changed)}
+        {report.changedClassOnly > 0 && figure(text.changedClassOnly, report.changedClassOnly)}
         {figure(text.lost, report.all.defective > 0 ? lost : '–', lost > 0 ? 'error' : undefined)}
         {replay.skipped > 0 && figure(text.skipped, replay.skipped)}
       </dl>

@@ -68,7 +68,7 @@ export const en = {
     submit: 'Change the images',
   },
   leftOut: (names: string) =>
-    `An operator has judged these parts bad, so they were not labelled good: ${names}. Label them as bad, or remove them.`,
+    `These parts did not pass or were judged bad, so they were not labelled good: ${names}. Open each image under Images, look at its marks, and label it there.`,
   addFor: {
     testing: 'Add for testing',
     teaching: 'Add for teaching',
@@ -115,6 +115,10 @@ export const en = {
     toConfirm: (n: number) => `${count(n, 'image')} to confirm`,
     confirmHint:
       'Label or remove each bad part, and confirm the rest. The highest scores come first.',
+    notPassed: (n: number) => `${count(n, 'image')} that did not pass`,
+    notPassedHint:
+      'These parts may be bad. To label one as good, open its image and look at the marks first.',
+    notPassedImages: 'Images that did not pass',
     moving: 'You can confirm once all images have arrived and are tested.',
     confirm: (n: number) => `Confirm these ${n} as good`,
   },

@@ -66,7 +66,7 @@ export const zh: typeof en = {
     submit: '更改图像',
   },
   leftOut: (names) =>
-    `操作员已将这些工件判为不良，因此未标记为良品：${names}。请将其标记为不良品或移除。`,
+    `以下工件未通过检测或已被判为不良，因此未标为良品：${names}。请在“图像”页逐张打开，查看标记后再标注。`,
   addFor: {
     testing: '添加测试图像',
     teaching: '添加示教图像',
@@ -110,6 +110,9 @@ export const zh: typeof en = {
     collected: '已收集的图像',
     toConfirm: (n) => `${n} 张图像待确认`,
     confirmHint: '请标记或移除不良品，再确认其余图像。得分最高的排在最前。',
+    notPassed: (n) => `${n} 张图像未通过检测`,
+    notPassedHint: '这些工件可能是不良品。如需标为良品，请先打开图像并查看标记。',
+    notPassedImages: '未通过检测的图像',
     moving: '全部图像到达并完成测试后即可确认。',
     confirm: (n) => `确认这 ${n} 张为良品`,
   },

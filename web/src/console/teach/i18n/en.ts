@@ -18,7 +18,7 @@ export const en = {
   acceptObjections: 'I accept the objections below, and want to create the product anyway.',
   removeEarlier: 'Remove them',
   judgedBad: (names: string) =>
-    `An operator has judged these parts bad: ${names}. Leave them out, or label them bad.`,
+    `These parts did not pass or were judged bad: ${names}. Leave them out, or label each one under Images.`,
   intro:
     'Give one image each of 20 or more good parts, taken just as they will be in production. Bad parts show what the model misses.',
   station: 'Take images from',

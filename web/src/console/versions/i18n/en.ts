@@ -181,7 +181,8 @@ export const en = {
   },
   report: {
     judged: 'Images judged',
-    changed: 'Changed verdicts',
+    changed: 'Changed results',
+    changedClassOnly: 'Of these, only another class',
     lost: 'Newly missed',
     skipped: 'Skipped under load',
     gaps: (missing: number, unjudged: number) =>

@@ -160,7 +160,8 @@ export const zh: typeof en = {
   },
   report: {
     judged: '已判定图像',
-    changed: '判定改变',
+    changed: '结果改变',
+    changedClassOnly: '其中仅类别改变',
     lost: '新增漏检',
     skipped: '因负载跳过',
     gaps: (missing, unjudged) =>

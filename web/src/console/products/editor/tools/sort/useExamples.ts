@@ -208,7 +208,15 @@ export function useExamples(tool: string) {
           path: { name },
           body,
         })
-        leftOut.push(...done.leftOut)
+        // The node confirms a part that did not pass only singly. On this sheet, each crop got its own key press.
+        const singly = Object.values(done.notPassed)
+        leftOut.push(...done.leftOut.filter((it) => !singly.includes(it)))
+        for (const id of Object.keys(done.notPassed)) {
+          await longCall('POST /v1/testsets/{name}/items/update', {
+            path: { name },
+            body: { ...body, items: [id] },
+          })
+        }
         for (const image of images) markSent(image, collection.itemOf(image))
       }
     }
