@@ -11906,6 +11906,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Cell'
           description: The region's row and column, if the region is part of a grid.
+        object:
+          type: integer
+          description: The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
+          format: int32
       description: A possible defect, and how the recipe's rules rated it.
       required:
         - id
@@ -11924,6 +11928,7 @@ components:
         - templateBox
         - count
         - polygon
+        - object
     DefectChange:
       type: object
       properties:
@@ -13177,20 +13182,14 @@ components:
     GetTeachingProgressResponse:
       type: object
       properties:
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that have been tried so far.
         done:
           type: integer
-          description: The number of completed steps for the current candidate.
+          description: The number of completed steps.
           format: int32
         total:
           type: integer
           format: int32
       required:
-        - candidates
         - done
         - total
     GetTestSetResponse:
@@ -15423,6 +15422,79 @@ components:
           description: The number of the class. The number 0 removes the object's label.
           format: int32
       description: Gives a class to one object of an image.
+    ObjectResult:
+      type: object
+      properties:
+        number:
+          type: integer
+          description: The object's number in this image, starting at 1 at the top. The same number in another image is another object.
+          format: int32
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The object's bounding box, in pixels of the frame.
+          nullable: true
+        class:
+          type: string
+          description: A classifier's answer. For other models, it is the class of the object's worst defect, or else `finder_class`.
+        score:
+          type: number
+          description: The highest defect score on the object, as in RegionResult.
+          format: double
+        verdict:
+          description: The verdict for this object alone.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/ToolValue'
+          description: A taught classifier's values for this object.
+        finderClass:
+          type: string
+          description: The class that a detector gave the object when it found it. Empty for an object from a count.
+        finderScore:
+          type: number
+          description: The detector's score, or 1 for an object from a count.
+          format: double
+      description: The result for one of the objects in an image.
+      required:
+        - number
+        - box
+        - class
+        - score
+        - verdict
+        - values
+        - finderClass
+        - finderScore
+    ObjectRule:
+      type: object
+      properties:
+        of:
+          type: string
+          description: The name of the region that finds the objects.
+        min:
+          type: integer
+          description: The smallest number of objects that passes.
+          format: int32
+        max:
+          type: integer
+          description: The largest number of objects that are checked.
+          format: int32
+        marginPx:
+          type: number
+          description: The margin around each object, in pixels.
+          format: double
+        upright:
+          type: boolean
+          description: True if each object is turned so that its long axis is vertical.
+      description: Says which objects a region stands for, and how they are cut out.
+      required:
+        - of
+        - min
+        - max
+        - marginPx
+        - upright
     Objection:
       type: object
       properties:
@@ -15493,6 +15565,7 @@ components:
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
         - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
         - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
+        - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -15514,6 +15587,7 @@ components:
         - OBJECTION_CAUSE_CHANGES_CLASSES
         - OBJECTION_CAUSE_OTHER_PREPROCESSING
         - OBJECTION_CAUSE_MISLABELLED
+        - OBJECTION_CAUSE_TEACHING_WARNING
       type: string
     Optics:
       type: object
@@ -16926,6 +17000,10 @@ components:
         tool:
           type: string
           description: The name of the tool that checks this region. Empty if the region only includes or excludes an area.
+        each:
+          allOf:
+            - $ref: '#/components/schemas/ObjectRule'
+          description: Present if the region stands for each object that another region finds. `polygon` is then that of the other region.
       description: An area of the image, given as a polygon. Its coordinates are pixels of the frame. If the recipe aligns frames with a template, they are pixels of the template instead.
       required:
         - name
@@ -16998,6 +17076,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Problem'
           description: Why this region could not be judged. Absent if the cause lies in the whole image.
+        objects:
+          type: array
+          items:
+            $ref: '#/components/schemas/ObjectResult'
+          description: The objects of a region that stands for each object that another region finds. `verdict` and `score` are then those of the worst object, and `values` count the objects.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -17010,6 +17093,7 @@ components:
         - values
         - edges
         - warning
+        - objects
     RegionSketch:
       type: object
       properties:
@@ -19532,15 +19616,15 @@ components:
           description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard (faster) or fine (more accurate). Without grade and size, the node takes them from the active version, or else chooses them.
+          description: standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`.
         size:
           type: integer
-          description: The side of the model's input in px.
+          description: The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
           format: int32
         cycleTime:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
-          description: The time from one part to the next, within which the node chooses grade and size. The default is one second.
+          description: The time from one part to the next. A first version gets the grade fine if that needs at most half of this time. The default is one second.
           example: 1.5s
         reviewShare:
           type: number
@@ -19574,7 +19658,10 @@ components:
           description: 'Also teach from the operators'' decisions: the images that an operator has labelled, and for which no engineer has chosen a use. Decisions that the replaced version has learned are taught again in any case.'
         acceptOutliers:
           type: boolean
-          description: Save the draft although the response has `outliers`.
+          description: Save the draft although the response has `outliers`. Without this, the gate objects to the stored version. If a `job` is repeated to accept its outliers, the same model is stored again as the next version.
+        acceptEscapes:
+          type: boolean
+          description: Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
       description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
@@ -19603,7 +19690,7 @@ components:
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run. For a classifier, it has only the speed and `fallback`.
+          description: Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
           nullable: true
         notes:
           type: array
@@ -19649,41 +19736,6 @@ components:
         - rejectNotes
         - hiddenShare
         - outliers
-    TeachingCandidate:
-      type: object
-      properties:
-        grade:
-          type: string
-        width:
-          type: integer
-          description: The size of the model's input, in px.
-          format: int32
-        height:
-          type: integer
-          format: int32
-        partTime:
-          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
-          type: string
-          description: The time needed for all views and regions of one part.
-          example: 1.5s
-        tooSlow:
-          type: boolean
-          description: True if this model was not trained, because inspection would take more than half of the cycle time.
-        auroc:
-          type: number
-          description: The area under the ROC curve in cross-validation, from 0 to 1. It is 0 if there are no bad parts.
-          format: double
-        chosen:
-          type: boolean
-      description: A combination of model type (grade) and input size that was considered for a new model.
-      required:
-        - grade
-        - width
-        - height
-        - partTime
-        - tooSlow
-        - auroc
-        - chosen
     TeachingComparison:
       type: object
       properties:
@@ -19705,7 +19757,7 @@ components:
           type: array
           items:
             type: string
-          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects.
+          description: The ids of the new bad images that the active version finds, but that the candidate misses in cross-validation. The candidate may therefore miss similar defects, so the gate objects unless the request has accept_escapes.
         lost:
           type: array
           items:
@@ -19761,11 +19813,16 @@ components:
           type: integer
           description: The number of defects that are marked with a box in the training images.
           format: int32
-        candidates:
-          type: array
-          items:
-            $ref: '#/components/schemas/TeachingCandidate'
-          description: The model types and input sizes that were tried, in order.
+        grade:
+          type: string
+          description: 'The model''s grade: standard or fine.'
+        width:
+          type: integer
+          description: The size of the model's input, in px.
+          format: int32
+        height:
+          type: integer
+          format: int32
         partsPerSecond:
           type: number
           description: The model's throughput on one core of this node, excluding decoding and locating.
@@ -19773,6 +19830,11 @@ components:
         fallback:
           type: string
           description: 'Why the more accurate model type (grade "fine") could not be used: no_backbone or too_slow. Otherwise empty.'
+        fineCycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The cycle time that the grade fine would need. It is set only if `fallback` is too_slow.
+          example: 1.5s
         budget:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
@@ -19832,7 +19894,9 @@ components:
         - goodParts
         - falseCalls
         - boxes
-        - candidates
+        - grade
+        - width
+        - height
         - partsPerSecond
         - fallback
         - budget
