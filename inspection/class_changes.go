@@ -10,7 +10,7 @@ import (
 // the same region under another name.
 const samePlaceIoU = 0.5
 
-// RegionClass is the class that a classifier gave one region, or one object of a region.
+// RegionClass is the class of one region, or of one object of a region.
 type RegionClass struct {
 	Region, Tool string
 	Object       int // Object is the ObjectResult.Number, or 0 if the region itself has the class.
@@ -19,16 +19,37 @@ type RegionClass struct {
 	Name    string
 	Number  int
 	Verdict Verdict // the verdict for this region or object alone
+	// ByFinder is true if no classifier has judged the object, so that Name is its detector's class, and Number is 0.
+	ByFinder bool
 }
 
-// ClassesOf lists the classes of the given regions and of their objects. It is empty if no classifier judged them.
+// ClassesOf lists the classes of the given regions and of their objects. It is empty if none of them has a class.
 func ClassesOf(regions []RegionResult) (all []RegionClass) {
 	for _, g := range regions {
 		if name, number := g.Class(); name != "" {
-			all = append(all, RegionClass{g.Name, g.Tool, 0, g.Box, name, number, g.Verdict})
+			all = append(all, RegionClass{g.Name, g.Tool, 0, g.Box, name, number, g.Verdict, false})
+		}
+		for _, o := range g.Objects {
+			c := RegionClass{Region: g.Name, Tool: g.Tool, Object: o.Number, Box: o.Box, Verdict: o.Verdict}
+			c.Name, c.Number = g.OfObject(o.Number).Class()
+			if c.Name == "" && o.Class != ClassObjectAtBorder { // An object at the border was not inspected.
+				c.Name = o.FinderClass
+				c.ByFinder = true
+			}
+			if c.Name != "" {
+				all = append(all, c)
+			}
 		}
 	}
 	return all
+}
+
+// differs reports whether two answers for the same region or object are different classes.
+func (c RegionClass) differs(other RegionClass) bool {
+	if c.ByFinder || other.ByFinder {
+		return c.ByFinder == other.ByFinder && c.Name != other.Name
+	}
+	return c.Number != other.Number
 }
 
 // ClassChange is a region or an object that has different classes in two judgements of one image.
@@ -49,7 +70,7 @@ func ClassChanges(before, after []RegionResult) (changes []ClassChange) {
 	was, now := ClassesOf(before), ClassesOf(after)
 	for _, c := range now {
 		// Both directions must agree, so that a newly found object is not compared with its neighbour.
-		if old, found := c.counterpart(was); found && old.Number != c.Number {
+		if old, found := c.counterpart(was); found && old.differs(c) {
 			if back, _ := old.counterpart(now); back == c {
 				changes = append(changes, ClassChange{old, c})
 			}

@@ -131,7 +131,8 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 func wantListedLosses(ctx context.Context, t failer, s *store.Store, line string, by stats.Dimension) {
 	r := report(ctx, t, s, stats.Query{By: by, Line: line})
 	parts := r.Total.Parts
-	counts := map[stats.Loss]int64{stats.GoodStopped: parts.FirstGood - parts.FirstPass, stats.BadPassed: parts.Escaped}
+	counts := map[stats.Loss]int64{stats.GoodStopped: parts.FirstGood - parts.FirstPass}
+	counts[stats.BadPassed] = parts.Escaped + parts.FreedBad
 	for _, g := range r.Groups {
 		counts[g.Reason] = g.Lost
 	}

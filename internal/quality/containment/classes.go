@@ -48,6 +48,7 @@ func classDefect(c inspection.ClassChange, id int) inspection.Defect {
 		Score:   1,
 		Box:     c.After.Box,
 		Tool:    c.After.Tool,
+		Object:  c.After.Object,
 		Called:  true,
 		Verdict: inspection.Review,
 	}

@@ -165,6 +165,43 @@ func TestScrappedPartsAreNotConfirmedAsGood(t *testing.T) {
 	})
 }
 
+func TestPartThatDidNotPassIsConfirmedOnlySingly(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		const pass, fail = inspection.Pass, inspection.Fail
+		var all []string
+		for i, f := range []struct {
+			verdict inspection.Verdict
+			serial  string
+			change  func(*inspection.Entry)
+		}{
+			{pass, "good", func(*inspection.Entry) {}},
+			{fail, "ejected", func(e *inspection.Entry) { e.Judgement.EjectOnly = true }},
+			{pass, "ejected", func(e *inspection.Entry) { e.Frame.View = "bottom" }},
+			{inspection.Review, "waiting", func(*inspection.Entry) {}},
+			{fail, "new product", func(e *inspection.Entry) { e.Frame.Recipe = "predecessor" }},
+		} {
+			seq := uint64(i + 1)
+			p.inspect(seq, f.verdict, 100+i, func(e *inspection.Entry) {
+				e.Frame.Serial = f.serial
+				f.change(e)
+			})
+			p.check(p.CollectResults(p.t.Context(), byEve, []inspection.ResultID{id(seq)}))
+			all = append(all, string(id(seq)))
+		}
+		got, err := p.Update(p.t.Context(), byEve, all, confirm)
+		if err != nil || got.Changed != 2 || len(got.LeftOut) != 3 || got.NotPassed[all[3]] != "waiting" {
+			p.t.Errorf("got %+v, %v; want three images left out", got, err)
+		}
+		theRest := confirm
+		theRest.InBulk = true
+		p.check(p.update(byEve, theRest, 4))
+		p.wantItems(own, "good/teaching", "undecided/", "undecided/", "undecided/", "good/teaching")
+		p.check(p.update(byEve, confirm, 4))
+		p.check(p.update(byEve, testset.Update{Truth: inspection.TruthDefective}, 2, 3))
+		p.wantItems(own, "good/teaching", "defect/", "defect/", "good/teaching", "good/teaching")
+	})
+}
+
 func TestFileOfAScrappedPartIsRecognisedWithoutAnItem(t *testing.T) {
 	onBothDatabases(t, func(p *plant) {
 		var scrapped, cleared string

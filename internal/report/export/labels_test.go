@@ -124,7 +124,7 @@ func TestExportsNameToolRegionPoseAndCode(t *testing.T) {
 		table, format string
 		want          []string
 	}{
-		{"results", "ndjson", []string{`"pose_angle":180`, `"codes_read":"PC1"`}},
+		{"results", "ndjson", []string{`"pose_angle":180`, `"codes_read":"PC1"`, `"expiry":"2029-01-31"`}},
 		{"defects", "ndjson", []string{`"model":"seat"`, `"tool":"screws"`, `"region":"face"`}},
 		{"defects", "ndjson", []string{`"region_row":2`, `"region_column":3`}},
 		{"labels", "coco", []string{`"screws/short"`, `"surface/dent"`, `"region":"face"`, `"angle":180`}},

@@ -237,6 +237,16 @@ tools: {expiry: {code: {format: datamatrix, pattern: '(?P<date>.{6})-.', date_fr
 	if r.GetReport().GetChanged() != 0 || len(images) != 3 {
 		t.Errorf("got %v, want 3 images judged again with their recorded expiry, and no change", r.GetReport())
 	}
+
+	corrected := b.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", "2029-03-31")
+	testutil.WantText(t, corrected, "earlier expiry 2029-01-31. Parts that have passed with that date: 1.")
+	hasAlarm := func() bool {
+		_, alarms := a.Get("/v1/alarms")
+		return strings.Contains(alarms, "L1/2029-01-31/1")
+	}
+	testutil.WaitFor(t, "the other node shows the alarm", hasAlarm)
+	a.MustAssay("alarms", "ack", "--all")
+	testutil.WaitFor(t, "acknowledging ends the alarm", func() bool { return !hasAlarm() })
 }
 
 func TestLinksFollowThePageURL(t *testing.T) {

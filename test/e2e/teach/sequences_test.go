@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -138,7 +139,10 @@ func (e *engineer) collectFromLine(files ...[]byte) {
 		_, all := e.Get("/v1/collections/cover")
 		return summary.GetToCollect() == 0 && !strings.Contains(all, "IMAGE_STATE_PENDING")
 	})
-	e.MustAssay("collection", "label", "cover", "--unlabelled", "--label", "good", "--use", "teaching")
+	out := e.MustAssay("collection", "label", "cover", "--unlabelled", "--label", "good", "--use", "teaching")
+	for _, notPassed := range regexp.MustCompile(`\(item (\w+)\)`).FindAllStringSubmatch(out, -1) {
+		e.MustAssay("collection", "label", "cover", notPassed[1], "--label", "good", "--use", "teaching")
+	}
 }
 
 // lot returns new images of three parts, which are all ordinary, all softer or all smaller.
