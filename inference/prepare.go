@@ -91,7 +91,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 		ref:           ref,
 		pins:          1,
 		templateUsers: new(1),
-		objectLoads: &objectLoads{},
+		objectLoads:   &objectLoads{},
 	}
 	if err := e.loadInstance(ctx, in, sources); err != nil {
 		e.freeInstance(in)

@@ -45,7 +45,11 @@ func (c *evaluation) evaluateTools(o Observation) {
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
 		case g.Each != nil && slices.Contains(refused, g.Each.Of):
-			part.refuse(firstRefusal(c.refusals).reason, "its objects are unknown, because %s was not judged", g.Each.Of)
+			part.refuse(
+				firstRefusal(c.refusals).reason,
+				"its objects are unknown, because %s was not judged",
+				g.Each.Of,
+			)
 		case g.Each != nil:
 			counted = append(counted, part.evaluateObjects(output, o.Regions[g.Each.Of])...)
 		default:
@@ -165,6 +169,8 @@ func (c *evaluation) regionResult() RegionResult {
 		Warning: c.warning,
 		Cause:   c.cause(),
 		Objects: c.objects,
+
+		ClassEvidence: c.classEvidence,
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -250,6 +256,7 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 	}
 	c.edges = result.Edges
 	c.warning = result.Warning
+	c.classEvidence = result.ClassEvidence
 	for _, v := range result.Values {
 		if !v.isValid() {
 			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)

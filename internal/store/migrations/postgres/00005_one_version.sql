@@ -28,3 +28,6 @@ CREATE TABLE stats_classes (
     PRIMARY KEY (step, line, station, recipe, lot, node, tool, view, class, band)
 ) WITH (fillfactor = 70);
 CREATE TRIGGER bands BEFORE UPDATE ON stats_classes FOR EACH ROW EXECUTE FUNCTION count_update();
+
+-- The number of the class that an operator has given to a classifier's region, or 0.
+ALTER TABLE dispositions ADD COLUMN class_number BIGINT NOT NULL DEFAULT 0;

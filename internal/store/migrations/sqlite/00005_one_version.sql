@@ -23,3 +23,6 @@ CREATE TABLE stats_classes (
     images  INTEGER NOT NULL,
     PRIMARY KEY (step, line, station, recipe, lot, node, tool, view, class)
 ) WITHOUT ROWID;
+
+-- The number of the class that an operator has given to a classifier's region, or 0.
+ALTER TABLE dispositions ADD COLUMN class_number INTEGER NOT NULL DEFAULT 0;
