@@ -4138,6 +4138,7 @@ paths:
               - station
               - recipe
               - class
+              - part_class
               - location
               - reason
               - named_reason

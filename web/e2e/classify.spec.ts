@@ -211,6 +211,13 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     expect(await plc.inspect('valve', red[1])).toEqual({ verdict: 'FAIL', value: 3 })
   })
 
+  await test.step('the page Line counts the parts of each class', async () => {
+    await page.goto(`${node.url}?lang=en#line`)
+    const rows = review.section('Parts by class').getByRole('row')
+    await expect(rows).toContainText([/^Class/, /^Unsure4/, /^Blue1/, /^Green1/, /^Red1/])
+    await review.screenshot('classify-line')
+  })
+
   await test.step('the review page shows the demanded class', async () => {
     await page.goto(`${node.url}?lang=en#results?serial=Red-1`)
     await expect(page.getByRole('group', { name: 'Must be' }).first()).toContainText('Green')

@@ -7,6 +7,7 @@ import type { Result } from '../src/wire.gen.ts'
 import { calledDefects, Kind } from './support/api.ts'
 import {
   addImages,
+  confirmNotPassed,
   countsOf,
   drawBox,
   expectTested,
@@ -364,17 +365,22 @@ test('capsules are collected from a folder, confirmed and taught', async ({
   expect(later).toContain('IMAGE_FORMAT_REDUCED')
 
   await openTab(page, 'Images')
-  await expect(review.section('140 images to confirm')).toBeVisible(long)
+  await expect(page.getByRole('heading', { name: /^\d+ images to confirm/ })).toBeVisible(long)
   await expect(review.button(/^Confirm these/)).toBeEnabled(long)
   const scores = (await tilesOf(page, 'Collected images').locator('b').allInnerTexts()).map(Number)
   expect(scores).toEqual(scores.toSorted((a, b) => b - a))
   await look(review, 'confirm')
-  for (const left of [140, 92, 44]) {
+  const passed = (await resultsOf(node, 146))
+    .slice(6, 146)
+    .filter(({ effective }) => effective?.verdict === 'VERDICT_PASS').length
+  for (let left = passed; left > 0; left -= 48) {
     await review
-      .section(`${left} images to confirm`)
+      .section(`${left} ${left > 1 ? 'images' : 'image'} to confirm`)
       .getByRole('button', { name: /^Confirm these/ })
       .click()
   }
+  await expect(review.button(`For teaching ${20 + passed}`)).toBeVisible()
+  const singleClicks = await confirmNotPassed(review, 140 - passed)
   await expect(review.button('For teaching 160')).toBeVisible()
   await teachAgain(review)
   await expect(countsOf(page, 'At this threshold', 'Taught images')).toHaveText([/ of 1[56]\d$/])
@@ -384,5 +390,5 @@ test('capsules are collected from a folder, confirmed and taught', async ({
   await expect(result).toContainText('Add more bad parts')
   await expect(result).not.toContainText('Teach more good parts')
   await look(review, 'capsules', page.locator('.card-stack').first())
-  await job.endJob('collect, confirm and teach again', 14)
+  await job.endJob('collect, confirm and teach again', 14 + singleClicks)
 })

@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { auditConsole } from './support/audit.ts'
 import {
   addImages,
+  confirmNotPassed,
   countsOf,
   drawBox,
   expectTested,
@@ -104,7 +105,9 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
     await node.stream(covers('good').slice(10, 14), { recipe: 'lid', line: 'L1', station: 'lids' })
     await expectTested(review, 17)
     await expect(review.button('Good 10')).toBeVisible()
-    await review.button('Confirm these 3 as good').click()
+    const stopped = await tilesOf(page, 'Images that did not pass').count()
+    await review.button(`Confirm these ${3 - stopped} as good`).click()
+    await confirmNotPassed(review, stopped)
     await expect(review.button('Good 13')).toBeVisible()
   })
 
@@ -169,4 +172,23 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   const tile = page.getByRole('link', { name: 'lid Active' })
   await expect(tile).toContainText(/L1 \/ lids.* % of 4 parts.*Missed \d of 4.*taught/)
   await expect(tile.locator('img')).not.toHaveJSProperty('naturalWidth', 0)
+
+  await test.step('a part that did not pass is confirmed only singly', async () => {
+    await tile.click()
+    await openTab(page, 'Images')
+    await review.button('Collect from the line').click()
+    await page.getByLabel('Number of parts').fill('1')
+    await review.button('Collect the next 1 part').click()
+    await expect(page.getByText('Waiting for 1 more part')).toBeVisible()
+    await node.stream([bad.at(-1)!], { recipe: 'lid', line: 'L1', station: 'lids' })
+    const stopped = review.section('1 image that did not pass')
+    await expectTested(review, 18)
+    await expect(review.button(/^Confirm these/)).toBeHidden()
+    await stopped.getByRole('checkbox').check()
+    await stopped.getByRole('button', { name: 'Label as good' }).click()
+    await expect(stopped).toContainText('so they were not labelled good')
+    await review.screenshot('images-not-passed')
+    await confirmNotPassed(review, 1)
+    await expect(stopped).toBeHidden()
+  })
 })

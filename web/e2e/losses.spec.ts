@@ -151,16 +151,19 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await decide('large-1', { kind: Kind.judgedGood })
     await decide('large-2', { kind: Kind.judgedGood })
     await decide('good-0', { kind: Kind.judgedBad })
+    await decide('large-3', { kind: Kind.judgedGood })
+    await decide('large-3', { id: 'correction', kind: Kind.judgedBad })
     const totals = page.locator('.line-totals')
     const partsBehind = {
       'Good parts stopped': [/^large-[12]/, /^large-[12]/],
-      'Bad parts passed': [/^good-0/],
+      'Bad parts passed': [/^large-3/, /^good-0/],
       Flash: [/^large-0/],
     }
     for (const view of ['line', 'line?line=line-1&lot=L-1']) {
       for (const [hasText, serials] of Object.entries(partsBehind)) {
         await review.navigate(view)
-        await expect(totals.locator('b')).toHaveText(['37.2 %', '43', '2', '1'])
+        await expect(totals.locator('b')).toHaveText(['37.2 %', '43', '2', '2'])
+        await expect(totals).toContainText('1 of them freed by a person')
         await expect(totals).not.toContainText('Previous shift')
         await totals.getByRole('link').or(rows).filter({ hasText }).click()
         await expect(page.locator('.line-lost-parts').getByRole('link')).toHaveText(serials)

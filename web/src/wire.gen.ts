@@ -13951,7 +13951,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The dimension by which to group the figures, such as station or recipe. If empty, only the total is returned. */
-                by?: "quarter_hour" | "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location" | "reason" | "named_reason";
+                by?: "quarter_hour" | "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "part_class" | "location" | "reason" | "named_reason";
                 /** @description A named period to report on, as an alternative to `from` and `to`. Default: shift. */
                 period?: "shift" | "day" | "week" | "last_shift" | "last_day" | "last_week";
                 /** @description A time within the period. Default: now. */

@@ -81,6 +81,21 @@ export const countsOf = (page: Page, table: string, source = 'Test images') =>
 export const tilesOf = (page: Page, name: string | RegExp) =>
   page.getByRole('list', { name }).getByRole('button')
 
+/** Confirms the collected parts that did not pass, one by one. It returns the number of clicks. */
+export async function confirmNotPassed(review: ReviewPage, count: number) {
+  if (count === 0) return 0
+  const { page } = review
+  await tilesOf(page, 'Images that did not pass').first().click()
+  const dialog = page.getByRole('dialog')
+  for (let at = 1; at <= count; at++) {
+    await expect(dialog.getByText(`Image ${at} of ${count}`)).toBeVisible()
+    await dialog.getByRole('button', { name: 'Label as good' }).click()
+  }
+  await expect(dialog.getByRole('button', { name: 'Label as good' })).toBeHidden()
+  await review.button('Close').click()
+  return count + 2
+}
+
 /** Counts the words and numbers of a product's header and open tab, however far one must scroll. Folded text does not count. */
 export async function wordsShown(page: Page): Promise<number> {
   const text = await page.getByRole('main').innerText()

@@ -220,7 +220,7 @@ parameters:
   level: { schema: { minimum: 0 } }
   revision: { schema: { minimum: 0 } }
   place: { schema: { pattern: "^[0-9]+_[0-9]+$" } }
-  by: { schema: { enum: [quarter_hour, hour, day, lot, line, station, recipe, class, location, reason, named_reason] } }
+  by: { schema: { enum: [quarter_hour, hour, day, lot, line, station, recipe, class, part_class, location, reason, named_reason] } }
   period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
   table: { schema: { enum: [parts, results, defects, values, labels] } }
   format: { schema: { enum: [csv, ndjson, parquet, dfq, coco, yolo] } }

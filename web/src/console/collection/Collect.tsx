@@ -91,7 +91,7 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
       const items = shown
         .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
         .map(({ item }) => item.id)
-      const teaches = !isReserved && summary.taughtTools.length > 0
+      const teaches = !isReserved && set.canTeach
       const body = {
         items,
         ...actions.good.change,

@@ -14,7 +14,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { itemURL, useShownSet } from './context.ts'
 import { EntryStatus } from './ImageGrid.tsx'
-import { filters, hasImage, nameOf, scoreOf, type Entry } from './images.ts'
+import { filters, hasImage, nameOf, scoreOf, type ActionName, type Entry } from './images.ts'
 import { ItemActions } from './ItemActions.tsx'
 
 /** The images that the dialog steps through. The list stays, even if a change moves an image to another grid. */
@@ -105,11 +105,16 @@ function Picture({ entry, marks }: { entry: Entry; marks?: boolean }) {
 export function ImageDialog({ tour, onTour }: { tour: Tour; onTour(tour?: Tour): void }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { entries, user } = useShownSet()
+  const { entries, user, canTeach } = useShownSet()
   const { ids, at, marks } = tour
   const entry = entries.find(({ item }) => item.id === ids[at])!
   const { item } = entry
   const problem = entry.problem || item.missing
+  // The parts that did not pass are confirmed one by one, so each of them takes only one press.
+  const onDone = (action: ActionName) => {
+    if (entry.notPassed && action === 'good' && at + 1 < ids.length) onTour({ ...tour, at: at + 1 })
+  }
+  const teachesGood = entry.notPassed && canTeach && item.use !== 'IMAGE_USE_TESTING'
   return (
     <Dialog title={nameOf(item)} className="collection-dialog" persistent onClose={() => onTour()}>
       <div className="button-row">
@@ -150,7 +155,7 @@ export function ImageDialog({ tour, onTour }: { tour: Tour; onTour(tour?: Tour):
             </label>
           )}
           <span className="grow" />
-          <ItemActions key={item.id} items={[item]} />
+          <ItemActions key={item.id} items={[item]} {...{ teachesGood, onDone }} />
         </div>
       )}
     </Dialog>

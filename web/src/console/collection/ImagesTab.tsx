@@ -125,8 +125,9 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
   }
   const taughtModel = taught?.value?.products.find(({ recipes }) => recipes.includes(name))?.model
   const canChange = user.canChange && active
+  const canTeach = Boolean(summary?.taughtTools.length)
   return (
-    <SetContext value={{ name, isCollection, draft, entries, user, reload, open }}>
+    <SetContext value={{ name, isCollection, draft, canTeach, entries, user, reload, open }}>
       {/* The browser must not open a file that is dropped beside a button. */}
       <div
         className="card-stack"
@@ -142,7 +143,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
               {canChange && <CollectButton summary={summary} />}
               {canChange && <TeachAgain recipe={active} summary={summary} onTaught={showDraft} />}
             </div>
-            {canChange && <AddImages recipe={active} canTeach={summary.taughtTools.length > 0} />}
+            {canChange && <AddImages recipe={active} canTeach={canTeach} />}
             <TestProgress summary={summary.pending > 0 ? summary : (baseline ?? summary)} />
             {active?.ejectOnly && <NeedsBadImages summary={summary} />}
             <Collected summary={summary} />

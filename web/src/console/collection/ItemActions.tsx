@@ -17,11 +17,13 @@ interface Props {
   only?: ActionName[]
   /** The images were chosen in a grid, where their marks may not be in sight. */
   inBulk?: boolean
+  /** The label good also makes the images ones for teaching, as confirming collected images does. */
+  teachesGood?: boolean
   onDone?(action: ActionName): void
 }
 
 /** The buttons that change the label, the use or the boxes of one image or of many. */
-export function ItemActions({ items, only, inBulk, onDone }: Props) {
+export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props) {
   const text = useTexts(texts)
   const { name, isCollection, user, reload } = useShownSet()
   const request = useRequest()
@@ -37,7 +39,7 @@ export function ItemActions({ items, only, inBulk, onDone }: Props) {
     if (change) {
       const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
         path,
-        body: { ...body, ...change, inBulk },
+        body: { ...body, ...change, ...(action === 'good' && teachesGood && actions.teaching.change), inBulk },
       })
       if (leftOut.length > 0) {
         reload()

@@ -12,6 +12,8 @@ export interface ShownSet {
   isCollection: boolean
   /** The id of the draft that is tested. Without it, the active version is tested. */
   draft?: string
+  /** The product has a taught model, so confirming an image also makes it an image for teaching. */
+  canTeach?: boolean
   entries: Entry[]
   user: User
   reload(): void

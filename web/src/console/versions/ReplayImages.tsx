@@ -89,7 +89,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
           size={size ?? undefined}
           crop={crop}
           marks={[
-            ...image.classChanges.map((it) => ({ box: it.box, className: 'drawn' })),
+            ...image.classChanges.map((it) => ({ box: it.box!, className: 'drawn' })),
             ...called.map((it) => ({ box: it.box, className: classOf(it.verdict) })),
           ]}
         />
