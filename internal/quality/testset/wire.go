@@ -72,6 +72,10 @@ func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
 	}
 }
 
+func toObjectClass(m *assayv1.ObjectClass) ObjectClass {
+	return ObjectClass{Region: m.GetRegion(), Box: proto.ToBox(m.GetBox()), Number: int(m.GetNumber())}
+}
+
 // toClassNumbers converts the class numbers of a request to the form that WithClasses takes.
 func toClassNumbers(m map[string]int32) map[string]int {
 	numbers := map[string]int{}
