@@ -116,7 +116,10 @@ func FreedFrames(reviewed []*inspection.Result) (stopped int64) {
 	allPassAt := func(at time.Time) bool {
 		for i, r := range reviewed {
 			ds := active[i]
-			if later := slices.IndexFunc(ds, func(d inspection.Disposition) bool { return d.At.After(at) }); later >= 0 {
+			if later := slices.IndexFunc(
+				ds,
+				func(d inspection.Disposition) bool { return d.At.After(at) },
+			); later >= 0 {
 				ds = ds[:later]
 			}
 			if inspection.Effective(r.Judgements, r.Announced, ds).Verdict != inspection.Pass {

@@ -172,7 +172,11 @@ func printLeftOut(out io.Writer, recipe string, resp *assayv1.UpdateTestItemsRes
 	names := slices.Collect(maps.Values(notPassed))
 	for _, name := range resp.GetLeftOut() {
 		if !slices.Contains(names, name) {
-			fmt.Fprintf(out, "%s stays without a label, because an operator has judged the part bad.\n", cli.OneLine(name))
+			fmt.Fprintf(
+				out,
+				"%s stays without a label, because an operator has judged the part bad.\n",
+				cli.OneLine(name),
+			)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(notPassed)) {

@@ -56,18 +56,18 @@ func fromReplay(r Replay) *assayv1.Replay {
 	}
 	if p := r.Report; p != nil {
 		m.Report = &assayv1.ReplayReport{
-			Images:          proto.FromInt(p.Images),
-			Missing:         proto.FromInt(p.Missing),
-			Unjudged:        proto.FromInt(p.Unjudged),
-			Changed:         proto.FromInt(p.Changed),
-ChangedClassOnly: proto.FromInt(p.ChangedClassOnly),
-			Lost:            proto.FromInt(p.Lost),
-			FittedImages:    proto.FromInt(p.Fitted),
-			Unseen:          fromReplayComparison(p.Unseen),
-			Learned:         fromReplayComparison(p.Learned),
-			All:             fromReplayComparison(p.All),
-			DraftLatency:    fromReplayLatency(p.DraftLatency),
-			BaselineLatency: fromReplayLatency(p.BaselineLatency),
+			Images:           proto.FromInt(p.Images),
+			Missing:          proto.FromInt(p.Missing),
+			Unjudged:         proto.FromInt(p.Unjudged),
+			Changed:          proto.FromInt(p.Changed),
+			ChangedClassOnly: proto.FromInt(p.ChangedClassOnly),
+			Lost:             proto.FromInt(p.Lost),
+			FittedImages:     proto.FromInt(p.Fitted),
+			Unseen:           fromReplayComparison(p.Unseen),
+			Learned:          fromReplayComparison(p.Learned),
+			All:              fromReplayComparison(p.All),
+			DraftLatency:     fromReplayLatency(p.DraftLatency),
+			BaselineLatency:  fromReplayLatency(p.BaselineLatency),
 		}
 	}
 	return m

@@ -204,8 +204,8 @@ func (s handlers) UpdateTestItems(
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
 	})
 	return &assayv1.UpdateTestItemsResponse{
-		Updated: int32(done.Changed),
-		LeftOut: done.LeftOut,
+		Updated:   int32(done.Changed),
+		LeftOut:   done.LeftOut,
 		NotPassed: done.NotPassed,
 	}, err
 }

@@ -64,16 +64,18 @@ async function loadLot(filter: LotName) {
   }
   const query = { ...filter, page_size: listedFrames }
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
-  const [counts, losses, classes, sorted, { recipes }, held, waiting, measured] = await Promise.all([
-    stats({ ...all, by: 'station' }),
-    stats({ ...all, by: 'named_reason' }),
-    stats({ ...all, by: 'class' }),
-    stats({ ...all, by: 'part_class' }),
-    call('GET /v1/recipes'),
-    call('GET /v1/results', { query: { ...query, held: true } }),
-    call('GET /v1/results', { query: { ...query, open: true } }),
-    loadValues(filter, products),
-  ])
+  const [counts, losses, classes, sorted, { recipes }, held, waiting, measured] = await Promise.all(
+    [
+      stats({ ...all, by: 'station' }),
+      stats({ ...all, by: 'named_reason' }),
+      stats({ ...all, by: 'class' }),
+      stats({ ...all, by: 'part_class' }),
+      call('GET /v1/recipes'),
+      call('GET /v1/results', { query: { ...query, held: true } }),
+      call('GET /v1/results', { query: { ...query, open: true } }),
+      loadValues(filter, products),
+    ],
+  )
   return {
     ...lot,
     filter: { ...filter },

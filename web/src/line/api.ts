@@ -148,23 +148,33 @@ export async function loadLine(params: Params): Promise<LineData> {
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
   const byRecipe = stats({ ...filter, by: 'recipe' })
-  const [samples, previous, losses, classes, sorted, locations, { recipes }, ran, events, stations] =
-    await Promise.all([
-      loadSamples(filter, period, params.by),
-      stats({ ...where, ...before }),
-      stats({ ...filter, by: 'named_reason' }),
-      stats({ ...filter, by: 'class' }),
-      stats({ ...filter, by: 'part_class' }),
-      stats({ ...filter, by: 'location' }),
-      call('GET /v1/recipes'),
-      byRecipe,
-      line ? loadEvents(filter, byRecipe) : [],
-      Promise.all(
-        distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
-          (name) => loadStation(line!, name, to, groups),
-        ),
+  const [
+    samples,
+    previous,
+    losses,
+    classes,
+    sorted,
+    locations,
+    { recipes },
+    ran,
+    events,
+    stations,
+  ] = await Promise.all([
+    loadSamples(filter, period, params.by),
+    stats({ ...where, ...before }),
+    stats({ ...filter, by: 'named_reason' }),
+    stats({ ...filter, by: 'class' }),
+    stats({ ...filter, by: 'part_class' }),
+    stats({ ...filter, by: 'location' }),
+    call('GET /v1/recipes'),
+    byRecipe,
+    line ? loadEvents(filter, byRecipe) : [],
+    Promise.all(
+      distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
+        (name) => loadStation(line!, name, to, groups),
       ),
-    ])
+    ),
+  ])
   const lines = distinct([line, ...known.map((group) => group.line)])
   return {
     params,

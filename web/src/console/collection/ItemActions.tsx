@@ -39,7 +39,12 @@ export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props)
     if (change) {
       const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
         path,
-        body: { ...body, ...change, ...(action === 'good' && teachesGood && actions.teaching.change), inBulk },
+        body: {
+          ...body,
+          ...change,
+          ...(action === 'good' && teachesGood && actions.teaching.change),
+          inBulk,
+        },
       })
       if (leftOut.length > 0) {
         reload()
