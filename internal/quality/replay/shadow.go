@@ -158,7 +158,8 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 }
 
 // settleLive inspects the production frame f again with the draft recipe under test. If the verdict or a class
-// differs, it stores a copy of the image, because the original may be discarded. If ctx ends first, the result has the state ImageOpen.
+// differs, it stores a copy of the image, because the original may be discarded. If ctx ends first, the result
+// has the state ImageOpen.
 func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) ReplayImage {
 	image := f.Frame.Image
 	// Use the full image's metadata, because the recorded result may describe only a compact copy.

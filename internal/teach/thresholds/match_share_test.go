@@ -48,7 +48,7 @@ func TestSavedShareIsWhatTheThresholdFlagsAmongGoodParts(t *testing.T) {
 			MatchedShare{Share: leastShare, Parts: 50, FlagsNone: true},
 		},
 		"collected parts count although confirming in bulk has left them out": {
-			[]group{{90, SourceChosen, good, low}, {10, collected, undecided, high}, {50, SourceLine, undecided, high}},
+			[]group{{90, SourceChosen, good, low}, {10, collected, undecided, high}, {9, SourceLine, undecided, high}},
 			MatchedShare{Share: 0.1, Parts: 100},
 		},
 		"there is no good part": {},
