@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -144,7 +145,7 @@ func formatModels(ref *assayv1.ModelRef) string {
 }
 
 // printRegions prints one table row for each inspected region of the image, with the region's verdict, score and
-// measured values.
+// measured values. The objects of a region follow in rows of their own.
 func printRegions(a *cli.App, j *assayv1.Judgement) error {
 	if len(j.GetRegions()) == 0 {
 		return nil
@@ -163,6 +164,21 @@ func printRegions(a *cli.App, j *assayv1.Judgement) error {
 			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\n",
 				cli.Sanitize(g.GetName()), cli.Sanitize(g.GetTool()), cli.OrDash(model),
 				cli.VerdictName(g.GetVerdict()), score, cli.Sanitize(cli.OrDash(strings.Join(values, "; "))))
+			for _, o := range g.GetObjects() {
+				b := o.GetBox()
+				fmt.Fprintf(
+					w,
+					"    object %d\t\t\t%s\t%.3f\t%s at %.0f,%.0f to %.0f,%.0f\n",
+					o.GetNumber(),
+					cli.VerdictName(o.GetVerdict()),
+					o.GetScore(),
+					cli.Sanitize(cmp.Or(o.GetClass(), "found")),
+					b.GetX1(),
+					b.GetY1(),
+					b.GetX2(),
+					b.GetY2(),
+				)
+			}
 		}
 	})
 }

@@ -146,6 +146,7 @@ func TestObjectsReachExportsReplaysAndTheGate(t *testing.T) {
 	n.WaitImageKept(o.Answer.ID)
 	recorded := n.Result(o.Answer.ID).Primary()
 	wantGlareOnSecondOfThree(t, recorded)
+	testutil.WantText(t, n.MustAssay("results", string(o.Answer.ID)), "object 3", "anomaly at 68,30 to 82,44")
 	testutil.WantText(t, n.MustAssay("export", "values", "--out", "-"),
 		",part,surface,objects,3,", ",part,surface,failed_objects,1,", ",part,surface,objects_anomaly,1,")
 	testutil.WantText(t, n.MustAssay("export", "defects", "--format", "ndjson", "--out", "-"), `"object":2`)
