@@ -43,8 +43,8 @@ func (s *Service) NotPassed(ctx context.Context, set string, items []inspection.
 	return notPassed, nil
 }
 
-// leaveOutNotPassed returns the ids without those whose items the bulk change u would label good although their parts
-// did not pass. It adds those items to `out`.
+// leaveOutNotPassed returns the ids without those whose items the bulk change u would label good, or give a passing
+// class, although their parts did not pass. It adds those items to `out`.
 func (s *Service) leaveOutNotPassed(
 	ctx context.Context,
 	set string,
@@ -58,7 +58,9 @@ func (s *Service) leaveOutNotPassed(
 			return true
 		}
 		now, _ := u.relabel(it) // The transaction reports the error.
-		return now.Kind.Truth() != inspection.TruthGood
+		// An image that stays without a label is still taught as an example of the passing classes that it gets.
+		getsClass := now.Kind == inspection.TestUndecided && len(now.Classes) > len(it.Classes)
+		return now.Kind.Truth() != inspection.TruthGood && !getsClass
 	})
 	notPassed, err := s.NotPassed(ctx, set, confirmed)
 	out.NotPassed = map[string]string{}
