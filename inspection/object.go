@@ -51,7 +51,7 @@ type ObjectRule struct {
 	Size    Size
 	Upright bool // Upright turns each object so that its long axis is vertical.
 
-	// IgnoreBorder contains the sides at which a partly visible object is ignored, unless it is longer than MaxLengthPx.
+	// IgnoreBorder has the sides at which a partly visible object is ignored, unless it is longer than MaxLengthPx.
 	IgnoreBorder Sides
 	MaxLengthPx  float64
 }
@@ -109,6 +109,17 @@ func (r *Recipe) Finds(tool string) bool {
 
 // FinderOf returns the finder of region g, which must have an ObjectRule.
 func (r *Recipe) FinderOf(g Region) Region { return r.regionNamed(g.Each.Of) }
+
+// WithObjectChecks returns the named tools together with the tools that check the objects which they find in a view.
+func (r *Recipe) WithObjectChecks(view string, tools []string) []string {
+	all := slices.Clone(tools)
+	for _, g := range r.ToolRegions(view) {
+		if g.Each != nil && slices.Contains(tools, r.FinderOf(g).Tool) && !slices.Contains(all, g.Tool) {
+			all = append(all, g.Tool)
+		}
+	}
+	return all
+}
 
 // HandsOn reports whether a detector's boxes of the given class become objects.
 func (e *ObjectRule) HandsOn(class string) bool {

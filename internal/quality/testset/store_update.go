@@ -30,18 +30,26 @@ type Update struct {
 	// Classes has a class number for some of Recipe's regions, by the region's name. See WithClasses.
 	Classes map[string]int
 	Recipe  *inspection.Recipe
+	// InBulk says that nobody has looked at each image. It is implied if there are several items.
+	InBulk bool
+	// Objects has classes for some objects of a single item. See WithObjectClasses.
+	Objects []ObjectClass
 }
 
 func (u Update) validate(items int) error {
 	isEmpty := func(b inspection.Box) bool { return !(b.W() > 0 && b.H() > 0) || math.IsInf(b.W()*b.H(), 0) }
+	classes := len(u.Classes) + len(u.Objects)
 	switch {
+	case len(u.Objects) > 0 && items != 1, len(u.Objects) > maxLabels:
+		return fmt.Errorf("%w: objects have their own places in each image: name one item, and at most %d objects",
+			inspection.ErrInvalid, maxLabels)
 	case items == 0 || items > maxUpdatedItems:
 		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
 	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
 		return fmt.Errorf("%w: the label is %s: give good or defective", inspection.ErrInvalid, u.Truth)
-	case u.Truth != "" && len(u.Classes) > 0:
+	case u.Truth != "" && classes > 0:
 		return fmt.Errorf("%w: the label follows from the classes: give only one of the two", inspection.ErrInvalid)
-	case u.Truth == "" && u.Use == "" && !u.SetBoxes && len(u.Classes) == 0, len(u.Boxes) > 0 && !u.SetBoxes:
+	case u.Truth == "" && u.Use == "" && !u.SetBoxes && classes == 0, len(u.Boxes) > 0 && !u.SetBoxes:
 		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
 	case len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty):
@@ -84,6 +92,11 @@ func (u Update) relabel(it inspection.TestItem) (_ inspection.TestItem, err erro
 			return it, err
 		}
 	}
+	if len(u.Objects) > 0 {
+		if it, err = WithObjectClasses(it, u.Recipe, u.Objects); err != nil {
+			return it, err
+		}
+	}
 	if u.SetBoxes {
 		it.Boxes = u.Boxes
 	}
@@ -107,23 +120,30 @@ func weakens(old, now inspection.TestItem) bool {
 // Updated is the outcome of Service.Update.
 type Updated struct {
 	Changed int
-	// LeftOut names the unlabelled images that did not get the label good, because their parts were judged bad.
+	// LeftOut names the images that did not get the label good, because their parts were judged bad or did not pass.
 	LeftOut []string
+	// NotPassed has the names of those left-out images that can be confirmed singly, by their IDs.
+	NotPassed map[string]string
 }
 
 // Update changes items atomically, and writes an audit entry. A new use also applies to the other images of the same
 // parts. No result and no disposition changes.
 //
 // It returns the errors of SQLStore.RemoveTestItems if the change weakens the set, and ErrRefused if an image would be
-// labelled good although an operator has judged its part bad.
+// labelled good although an operator has judged its part bad. A change in bulk leaves out the images that it would label
+// good although their parts did not pass.
 func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (out Updated, _ error) {
 	if err := errors.Join(u.validate(len(ids)), validateUse(c.Set, u.Use)); err != nil {
 		return out, err
 	}
 	// The parts are found outside the transaction, because reading a large set would hold up the commits of frames.
 	_, items, err := s.Items(ctx, c.Set)
+	inBulk := u.InBulk || len(ids) > 1
 	if err == nil {
 		ids, out.LeftOut, err = s.confirmable(ctx, items, ids, u)
+	}
+	if err == nil && inBulk {
+		ids, err = s.leaveOutNotPassed(ctx, c.Set, items, ids, u, &out)
 	}
 	if err != nil {
 		return out, err
@@ -254,6 +274,9 @@ func describeLabel(it inspection.TestItem) string {
 	}
 	for _, l := range it.Classes {
 		words = append(words, fmt.Sprintf("%s=%d:%q fails=%t", l.Region, l.Number, l.Name, l.Fails))
+		if l.Object {
+			words = append(words, fmt.Sprintf("at=%v", l.Crop))
+		}
 	}
 	return strings.Join(words, " ") + "\n"
 }

@@ -139,6 +139,7 @@ type resultRow struct {
 	PoseY     *float64 `column:"pose_y"`
 	PoseAngle *float64 `column:"pose_angle"`
 	Codes     string   `column:"codes_read"`
+	Expiry    string   `column:"expiry"`
 }
 
 type author struct {
@@ -162,6 +163,7 @@ func newResultRow(r inspection.Result) resultRow {
 		author:      author{last.Operator, last.At, last.Comment},
 		Node:        j.Node,
 		Device:      j.Device,
+		Expiry:      r.Frame.Expiry,
 	}
 	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
 		row.Called = new(len(j.Called()))
@@ -275,6 +277,7 @@ type defectRow struct {
 	ValueMin    *float64 `column:"value_min"`
 	ValueMax    *float64 `column:"value_max"`
 	cell
+	Object *int `column:"object"`
 }
 
 // eachDefect writes a result's defects of the given class, or all defects if class is empty.
@@ -291,6 +294,7 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			Called:       d.Called,
 			Region:       d.Region,
 			Unit:         d.Unit,
+			Object:       nonZero(d.Object),
 			Decision:     string(d.Decision),
 			DecidedClass: d.By.Class,
 			DecidedCode:  d.By.Code,

@@ -1,4 +1,5 @@
 // The English texts of the operator's views.
+import { earlierExpiryOf } from '../alarms/subjects.ts'
 import type { StandingFinding } from '../wire.gen.ts'
 import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
@@ -43,6 +44,8 @@ export const en = (part: string) => ({
     withdrawn: 'Undone',
   },
   thisDefect: 'this defect',
+  thisObject: 'this object',
+  objectOf: (number: number, region: string) => `Object ${number} (${region})`,
   holdPart: `hold the ${part}`,
   note: 'Note',
   undo: 'Undo',
@@ -87,7 +90,11 @@ export const en = (part: string) => ({
     above: (value: string, region: string) => `${value} above the limit (${region})`,
     below: (value: string, region: string) => `${value} below the limit (${region})`,
   },
+  objectsOfClass: (name: string) => `Objects of class ${name}`,
   valueNames: {
+    objects: 'Objects',
+    failed_objects: 'Objects that did not pass',
+    ignored_objects: 'Objects ignored at the border',
     class: 'Class',
     class_number: 'Class number',
     automatic_class: 'Class before review',
@@ -147,6 +154,7 @@ export const en = (part: string) => ({
     more_defects: 'More defects than are marked',
     edge_not_found: 'Edge not found',
     edge_gap: 'Gap in the edge',
+    object_at_border: 'Object at the border',
     unknown_object: 'Unknown object',
     code_unread: 'Unreadable code',
     code_ambiguous: 'Two different codes',
@@ -565,6 +573,7 @@ export const en = (part: string) => ({
     retested: (n: string) => `${n} passed a retest without repair`,
     afterReview: 'Yield after review',
     undecidedParts: (n: string) => `${n} undecided`,
+    freedBad: (n: string) => `${n} of them freed by a person`,
     foundByPeople: 'found in review so far',
     late: (n: string) => `${n} too late`,
     by: {
@@ -658,6 +667,13 @@ export const en = (part: string) => ({
       low_yield: {
         title: () => 'The first-pass yield is low.',
         hint: 'The tab Line names the reasons.',
+      },
+      expiry_corrected: {
+        title: (subject: string) => {
+          const { lot, expiry, parts } = earlierExpiryOf(subject)
+          return `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`
+        },
+        hint: 'Find them in the lot’s export of results, and check their date. Acknowledging ends this alarm.',
       },
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
@@ -839,6 +855,14 @@ export const en = (part: string) => ({
       reason: 'Parts were lost without an alarm',
       done: 'The alarms are on for this line’s next parts. Their limits are under System > Alarms.',
     },
+  },
+  partClasses: {
+    title: 'Parts by class',
+    class: 'Class',
+    parts: 'Parts',
+    items: 'Regions or objects',
+    share: 'Share',
+    inParts: 'In this many parts',
   },
   lotReport: {
     title: 'Lot report',

@@ -46,8 +46,18 @@ export function regionLabel(t: Texts, name: string): string {
   return cell ? t.cell(cell.region, cell.row, cell.column) : name
 }
 
+/** A defect's region, and the number of its object if it has one. */
+export const placeLabel = (t: Texts, { region, object }: { region: string; object: number }) =>
+  object ? t.objectOf(object, region) : regionLabel(t, region)
+
 /** The name of a tool's value in words, such as "Colour difference" for delta_e. */
-export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).replaceAll('_', ' ')
+export function valueName(name: string, t: Texts): string {
+  const ofClass = /^objects_(.+)$/.exec(name)
+  if (ofClass) {
+    return t.objectsOfClass(ofClass[1])
+  }
+  return lookUp(t.valueNames, name).replaceAll('_', ' ')
+}
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name

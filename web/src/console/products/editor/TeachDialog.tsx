@@ -183,7 +183,8 @@ function Form({
   const crops = teaching.isCurrent && answer?.report ? answer.images : undefined
   // The other objects of a bad image are never taught, so nobody needs to look at them.
   const unlearned = (crops ?? []).filter(
-    ({ learned, defective, guard }) => !learned && !defective && guard !== 'TEACH_OBJECT_UNMARKED',
+    ({ learned, defective, object, guard }) =>
+      !learned && (!defective || (object && guard)) && guard !== 'TEACH_OBJECT_UNMARKED',
   )
   const leftOut = unlearned.filter(({ object }) => !object)
   const leftOutObjects = unlearned.filter(({ object }) => object)

@@ -255,8 +255,17 @@ export function useExamples(tool: string) {
           path: { name },
           body,
         })
-        leftOut.push(...done.leftOut)
-        if (done.leftOut.length === 0) leftOut.push(...(await confirmGood(images[0], reason)))
+        // The node confirms a part that did not pass only singly. On this sheet, each crop got its own key press.
+        const singly = Object.values(done.notPassed)
+        leftOut.push(...done.leftOut.filter((it) => !singly.includes(it)))
+        for (const id of Object.keys(done.notPassed)) {
+          await longCall('POST /v1/testsets/{name}/items/update', {
+            path: { name },
+            body: { ...body, items: [id] },
+          })
+        }
+        if (done.leftOut.length === singly.length)
+          leftOut.push(...(await confirmGood(images[0], reason)))
         for (const image of images) markSent(image, collection.itemOf(image))
       }
     }
