@@ -21,16 +21,21 @@ def teaching_data(home, name):
     return home / "teaching" / name
 
 
-def teach_files(programs, home, name, arguments, backbone_dir=None):
+def teach_files(programs, home, name, arguments, backbone_dir=None, cache=None):
     """Runs `assay teach` with the arguments on an empty node, and returns its TeachCollectionResponse.
 
     programs is the folder with assayd and assay, and backbone_dir the folder with dinov2-small.onnx. The model becomes
     the next version in home/models/NAME, and the recipe is written to home/recipes. The added key "cpu_seconds" has
     the CPU time that the node and its worker have used for the command, which includes the release.
+
+    If cache names a folder, the node keeps its features there, so that later calls need not compute them again.
     """
     data = teaching_data(home, name)
     shutil.rmtree(data, ignore_errors=True)
     data.mkdir(parents=True)
+    if cache:
+        cache.mkdir(exist_ok=True)
+        (data / "teaching-cache").symlink_to(cache)
     settings = ["inference.measure=0s", *([f"models.dir={backbone_dir}"] if backbone_dir else [])]
     archive = data.with_suffix(".zip")
     archive.unlink(missing_ok=True)

@@ -6,23 +6,27 @@ The exit status is 1 if a bar is missed. benchmarks/classes.md describes the met
 
 import argparse
 import collections
-import concurrent.futures
 import contextlib
 import json
 import math
-import os
 import pathlib
 import random
 import re
 import sys
 import tempfile
 
-from PIL import Image
+import numpy as np
+from PIL import Image, ImageFilter
 from taught_node import ASSAYD, BIN, ROOT, ChildNode, copy, make_serials_unique, run, teach_files
 
 # For each job, the lowest share of right answers and the highest share of wrong ones, in percent.
 BARS = {"screw": (97, 0.5), "juice": (97, 0.5), "cola": (88, 1), "x-sdd": (80, 1.5), "capsule": (95, 1)}
 MAX_UNTAUGHT_PASSED = 10
+# These jobs are also taught from several frames of each example, and tested on images without their part.
+ALTERED_JOBS = ["screw", "juice"]
+FRAMES, MAX_SHIFT_PX, NOISE_SIGMA = 3, 3, 2
+MAX_POINTS_LOST_TO_FRAMES = 3
+MAX_PAINTED_OUT_PASSED = 5
 MAX_CPU_RATIO = 0.45
 EXAMPLES, LEFT_TO_TEST, PER_CLASS = 10, 3, 40
 
@@ -74,22 +78,55 @@ def split(classes, draw):
     return taught, tested
 
 
+def repeat_frames(file, folder):
+    """Returns several frames of an image, each with its own noise and shift. Nothing says that they show one part."""
+    pixels = np.asarray(Image.open(file).convert("RGB"), float)
+    height, width, _ = pixels.shape
+    padded = np.pad(pixels, [(MAX_SHIFT_PX,) * 2, (MAX_SHIFT_PX,) * 2, (0, 0)], "edge")
+    generator = np.random.default_rng(list(part_of(file).encode()))
+    frames = [folder / f"{part_of(file)}-frame{i}.jpg" for i in range(FRAMES)]
+    for frame in frames:
+        x, y = generator.integers(0, 2 * MAX_SHIFT_PX + 1, 2)
+        noisy = padded[y : y + height, x : x + width] + generator.normal(0, NOISE_SIGMA, pixels.shape)
+        Image.fromarray(noisy.round().clip(0, 255).astype(np.uint8)).save(frame, quality=95)
+    return frames
+
+
+def paint_out(file, folder):
+    """Returns an image in which the part is covered by mirrored copies of the calmer of the two side strips."""
+    image = Image.open(file).convert("RGB")
+    pixels = np.asarray(image)
+    width = image.width // 8
+    strip = min(pixels[:, :width], pixels[:, -width:], key=lambda s: s.std(axis=(0, 1)).sum())
+    ground = Image.fromarray(np.pad(strip, [(0, 0), (0, image.width - width), (0, 0)], "symmetric"))
+    blur = ImageFilter.BoxBlur(2)
+    difference = np.abs(np.asarray(image.filter(blur), float) - np.asarray(ground.filter(blur))).max(axis=2)
+    part = Image.fromarray(difference > 15).convert("L")
+    # Widen the part's mask, and soften its edge.
+    part = part.filter(ImageFilter.BoxBlur(20)).point(lambda v: 255 * (v > 8)).filter(ImageFilter.GaussianBlur(6))
+    painted = folder / f"{part_of(file)}-painted.jpg"
+    Image.composite(ground, image, part).save(painted, quality=95)
+    return painted
+
+
 def teach(home, name, classes, grade, *flags):
-    """Teaches a model from a folder for each class, and returns its input size."""
+    """Teaches a model from a folder for each class, and returns the node's response.
+
+    All homes in one folder share the cache of features, because the draws and the jobs have many images in common.
+    """
     with tempfile.TemporaryDirectory() as temp:
         for kind, files in classes.items():
             folder = pathlib.Path(temp) / kind
             rows = [f"{to.name},{part_of(f)}\n" for to, f in zip(copy(files, folder), files, strict=True)]
             (folder / "frames.csv").write_text("file,serial\n" + "".join(rows))
         arguments = [f"--name={name}", f"--grade={grade}", *flags, temp]
-        taught = teach_files(BIN, home, name, arguments, ROOT / "build/eval-taught")
-    chosen = taught["report"]
-    if chosen["grade"] != grade:
+        taught = teach_files(BIN, home, name, arguments, ROOT / "build/eval-taught", home.parent / "cache")
+    if taught["report"]["grade"] != grade:
         sys.exit(f"{name} did not get the grade {grade}: {taught['notes']}")
     # The model itself must refuse a foreign image, and a busy machine must not make a frame late.
     recipe = home / "recipes" / f"{name}.yaml"
     recipe.write_text(re.sub(r"(?m)^(image|budget|keep|spot_check):.*\n", "", recipe.read_text()) + "budget: 60s\n")
-    return "{width} x {height}".format(**chosen)
+    return taught
 
 
 @contextlib.contextmanager
@@ -112,37 +149,54 @@ def inspect(child, recipe, images):
     return sorted(map(json.loads, out.splitlines()[:-1]), key=lambda a: a["serial"])
 
 
+def size_of(taught):
+    return "{width} x {height}".format(**taught["report"])
+
+
+def teach_draw(home, taught, faults, grade, counts):
+    """Teaches each entry of taught, and a classifier of bottles without each of the faults."""
+    responses = {}
+    for name, classes in taught.items():
+        response = responses[name] = teach(home, name, classes, grade, "--classes", "--pass=" + ",".join(classes))
+        counts["size", name][size_of(response)] += 1
+        counts["parts", name].update(response["classes"]["parts"])
+        counts["background", name][bool(response["classes"].get("backgroundDiffers"))] += 1
+    # Taking the size that teaching chose for all nine classes halves the time of the suite.
+    cola = responses["cola"]["report"]
+    side = round(math.sqrt(cola["width"] * cola["height"]) / 128) * 128
+    for fault in faults:
+        others = {kind: files for kind, files in taught["cola"].items() if kind != fault}
+        teach(home, fault.lower(), others, grade, "--classes", f"--size={side}")
+
+
 def run_draw(home, jobs, draw, args, counts):
     """Teaches and tests every job with one draw of examples, and adds the outcomes to counts."""
-    splits = {name: split(classes, draw) for name, classes in jobs.items()}
-    taught = {name: examples for name, (examples, _) in splits.items()}
+    taught, tested = {}, {}
+    for name, classes in jobs.items():
+        taught[name], tested[name] = split(classes, draw)
     # Two classes of grey steel are the hardest case for a blank or foreign image.
     taught["x-sdd-pair"] = dict(random.Random(draw).sample(list(taught["x-sdd"].items()), 2))
+    shown_foreign = list(taught)
+    for name in ALTERED_JOBS:
+        taught[f"{name}-frames"] = {
+            kind: [frame for file in files for frame in repeat_frames(file, home)]
+            for kind, files in taught[name].items()
+        }
+        tested[f"{name}-frames"] = tested[name]
     faults = [kind for kind in jobs["cola"] if kind != "Normal" and "untaught" in args.sets]
-
-    def teach_job(name):
-        return teach(home, name, taught[name], args.grade, "--classes", "--pass=" + ",".join(taught[name]))
-
-    def teach_without(fault):
-        # Taking the size that teaching chose for all nine classes halves the time of the suite.
-        side = round(math.sqrt(math.prod(map(int, sizes["cola"].split(" x ")))) / 128) * 128
-        others = {kind: files for kind, files in taught["cola"].items() if kind != fault}
-        teach(home, fault.lower(), others, args.grade, "--classes", f"--size={side}")
-
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        sizes = dict(zip(taught, pool.map(teach_job, taught), strict=True))
-        list(pool.map(teach_without, faults))
-    for name, size in sizes.items():
-        counts["size", name][size] += 1
+    teach_draw(home, taught, faults, args.grade, counts)
     blanks = [home / "black.png", home / "white.png"]
     for file in blanks:
         Image.new("RGB", (256, 256), file.stem).save(file)
     with node(home) as child:
-        for name, (_, tested) in splits.items():
-            for kind, images in tested.items():
+        for name, classes in tested.items():
+            for kind, images in classes.items():
                 for answer in inspect(child, name, images):
                     counts[name][{kind: "right", "unsure": "unsure"}.get(answer["classes"]["image"], "wrong")] += 1
-        for name in taught:
+        for name in ALTERED_JOBS:
+            painted = [paint_out(file, home) for files in tested[name].values() for file in files]
+            counts["painted out", name].update(a["verdict"] for a in inspect(child, name, painted))
+        for name in shown_foreign:
             foreign = [v[0] for other in jobs if not name.startswith(other) for v in taught[other].values()]
             counts["foreign"].update(a["verdict"] for a in inspect(child, name, blanks + foreign))
         for fault in faults:
@@ -151,15 +205,10 @@ def run_draw(home, jobs, draw, args, counts):
             counts["untaught", fault].update(verdicts)
 
 
-def cpu_seconds(child):
-    fields = pathlib.Path(f"/proc/{child.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def compare_speed(home, screws):
     """Prints the node's CPU time for a tray of twelve screws with both kinds of model, and returns their ratio."""
     taught, tested = split(screws, 0)
-    sizes = {
+    responses = {
         "classifier": teach(home, "classifier", taught, "fine", "--classes"),
         "surface": teach(home, "surface", {"good": taught["screw"], "bad": taught["hole"]}, "fine", "--align=none"),
     }
@@ -181,30 +230,53 @@ def compare_speed(home, screws):
     spent = collections.defaultdict(list)
     with node(home) as child:
         for file in trays:
-            for name in sizes:
-                before = cpu_seconds(child)
+            for name in responses:
+                before = child.cpu_seconds()
                 inspect(child, name, [file])
-                spent[name].append(cpu_seconds(child) - before)
+                spent[name].append(child.cpu_seconds() - before)
     means = {name: sum(times[1:]) / len(times[1:]) for name, times in spent.items()}  # The first tray warms up.
     for name, mean in means.items():
-        print(f"Twelve regions, {name} at {sizes[name]} px: {1000 * mean:.0f} ms of CPU time")
+        print(f"Twelve regions, {name} at {size_of(responses[name])} px: {1000 * mean:.0f} ms of CPU time")
     return means["classifier"] / means["surface"]
+
+
+def share_of(counter, key):
+    return 100 * counter[key] / counter.total()
+
+
+def report_altered(counts):
+    """Prints the results with repeated frames and with painted-out parts, and returns whether each bar is met."""
+    met = {}
+    print(f"\n| job | right, one frame | right, {FRAMES} frames | parts seen (classes) | painted-out parts that pass |")
+    print("|---|---|---|---|---|")
+    for name in ALTERED_JOBS:
+        once, often = (share_of(counts[key], "right") for key in (name, f"{name}-frames"))
+        parts = ", ".join(f"{n} ({times})" for n, times in sorted(counts["parts", f"{name}-frames"].items()))
+        painted = counts["painted out", name]
+        print(f"| {name} | {once:.1f} | {often:.1f} | {parts} | {painted['PASS']} of {painted.total()} |")
+        met[f"{name} with {FRAMES} frames"] = often >= once - MAX_POINTS_LOST_TO_FRAMES
+        met[f"{name} painted out"] = share_of(painted, "PASS") <= MAX_PAINTED_OUT_PASSED
+    return met
 
 
 def report(counts, jobs):
     """Prints the accuracy, and returns whether each bar is met."""
     met = {}
-    print("\n| job | answers | right | wrong | unsure | bars | sizes chosen |\n|---|---|---|---|---|---|---|")
+    print("\n| job | answers | right | wrong | unsure | bars | sizes chosen | background warnings |")
+    print("|---|---|---|---|---|---|---|---|")
     for name, (least, most) in BARS.items():
         n = counts[name].total()
-        right, wrong, unsure = (100 * counts[name][k] / n for k in ("right", "wrong", "unsure"))
+        right, wrong, unsure = (share_of(counts[name], k) for k in ("right", "wrong", "unsure"))
         sizes = ", ".join(f"{size} ({times})" for size, times in counts["size", name].items())
-        print(f"| {name} | {n} | {right:.1f} | {wrong:.1f} | {unsure:.1f} | {least}; {most} | {sizes} |")
+        shares = f"{right:.1f} | {wrong:.1f} | {unsure:.1f}"
+        warned = counts["background", name]
+        print(f"| {name} | {n} | {shares} | {least}; {most} | {sizes} | {warned[True]} of {warned.total()} |")
         met[name] = right >= least and wrong <= most
+    met |= report_altered(counts)
     print(f"\nBlack, white and foreign images that pass: {counts['foreign']['PASS']} of {counts['foreign'].total()}")
     met["foreign images"] = counts["foreign"]["PASS"] == 0
     if untaught := counts["untaught"]:
-        share = 100 * untaught["PASS"] / untaught.total()
+        share = share_of(untaught, "PASS")
         print(f"Bottles with an untaught fault that pass: {untaught['PASS']} of {untaught.total()}, {share:.1f} %")
         met["untaught faults"] = share <= MAX_UNTAUGHT_PASSED
         for fault in jobs["cola"]:
@@ -227,17 +299,18 @@ def main():
     with tempfile.TemporaryDirectory() as temp:
         jobs = read_jobs(args.data, pathlib.Path(temp))
         if "speed" in args.sets:
-            ratio = compare_speed(pathlib.Path(temp), jobs["screw"])
+            with tempfile.TemporaryDirectory(dir=temp) as home:
+                ratio = compare_speed(pathlib.Path(home), jobs["screw"])
             print(f"Their ratio is {ratio:.2f}, and its bar is {MAX_CPU_RATIO}.", flush=True)
             met["speed"] = ratio <= MAX_CPU_RATIO
         if args.sets != ["speed"]:
             counts = collections.defaultdict(collections.Counter)
             for draw in range(args.draws):
-                with tempfile.TemporaryDirectory() as home:
+                with tempfile.TemporaryDirectory(dir=temp) as home:
                     run_draw(pathlib.Path(home), jobs, draw, args, counts)
-                so_far = {name: dict(counts[name]) for name in [*BARS, "foreign", "untaught"]}
-                print(f"After draw {draw + 1}: {so_far}", file=sys.stderr)
-            met |= report(counts, jobs)
+                print(f"\nAfter {draw + 1} of {args.draws} draws:")
+                met |= report(counts, jobs)
+                sys.stdout.flush()
     if missed := [name for name, ok in met.items() if not ok]:
         sys.exit("These bars are missed: " + ", ".join(missed))
 
