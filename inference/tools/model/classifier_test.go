@@ -54,12 +54,18 @@ func TestOnlyAClearAnswerForAnAllowedClassPasses(t *testing.T) {
 			}
 			var values []inspection.Value
 			for _, g := range ruling.Regions {
+				if (g.ClassEvidence != nil) != (len(defects) > 0) {
+					t.Errorf(
+						"%s with %+v: the evidence is %+v, want it with a defect only",
+						text,
+						o.Sorted,
+						g.ClassEvidence,
+					)
+				}
 				values = append(values, g.Values...)
 			}
-			// An operator's decision must not change what the PLC gets.
 			plc := r.PLCValuesOf([]inspection.Result{{
-				Judgements:   []inspection.Judgement{{Source: ruling.Source, Regions: ruling.Regions}},
-				Dispositions: []inspection.Disposition{{Kind: inspection.FalseCall, DefectID: 1}},
+				Judgements: []inspection.Judgement{{Source: ruling.Source, Regions: ruling.Regions}},
 			}})[0]
 			if got := fmt.Sprintln(ruling.Verdict, defects, values, plc.Valid, plc.Number); got != c.want+"\n" {
 				t.Errorf("%s with %+v: got %s, want %s", text, o.Sorted, got, c.want)

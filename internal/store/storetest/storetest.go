@@ -74,6 +74,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"dispositions without revision":      dispositionsWithoutRevision,
 		"dispositions before an image":       unseenImages,
 		"spot checks":                        spotChecks,
+		"given classes":                      givenClasses,
 		"ejected parts":                      ejectedParts,
 		"what is open":                       openResults,
 		"filters":                            filters,

@@ -174,6 +174,9 @@ func (l layout) recipeRequest(product *recipe, r revision) *assayv1.ApplyRecipeR
 	head := fmt.Sprintf("name: %s\nbudget: 1m\nkeep: {pass: all}\nviews: [%s]\n", name, r.viewName())
 	head += fmt.Sprintf("eject_only: %t\n", r.isStrict) // The oracle ignores this key, which must change no answer.
 	tools := fmt.Sprintf("tools:\n  surface: {model: tiny, classes: {'*': {reject_at: %v}}}\n", limit)
+	if l.sorts {
+		tools = "tools:\n  surface: " + sorterTool(r) + "\n"
+	}
 	regions := "regions:\n"
 	places := [2]string{"box: " + corners(boardBoxes[0]), "box: " + corners(boardBoxes[1])}
 	if l.objects {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	pb "google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -83,21 +84,30 @@ func call[Client, Request, Response any](
 // decide records a disposition on the part's latest recorded run. It returns that run, or nil if no disposition was
 // recorded.
 func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
+	decision := &assayv1.NewDisposition{Kind: kind}
+	if kind == assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL {
+		decision.DefectId = 1
+	}
+	r := c.latestRun(op.part)
+	if r == nil || c.decideResult(op, r.id, decision) == nil {
+		return nil
+	}
+	c.noteDecision(r)
+	return r
+}
+
+// latestRun returns the latest run of a part that has certainly been recorded, or nil.
+func (c *cell) latestRun(part int) *run {
 	for _, r := range slices.Backward(c.runs) {
-		if r.serial != c.serial(op.part) || !r.isCertain {
-			continue
+		if r.serial == c.serial(part) && r.isCertain {
+			return r
 		}
-		if c.decideResult(op, r.id, kind) == nil {
-			return nil
-		}
-		c.noteDecision(r)
-		return r
 	}
 	return nil
 }
 
 // decideResult records a disposition on a result. Like the web console, it fetches the result first.
-func (c *cell) decideResult(op operation, id string, kind assayv1.DispositionKind) *assayv1.RecordDispositionsResponse {
+func (c *cell) decideResult(op operation, id string, d *assayv1.NewDisposition) *assayv1.RecordDispositionsResponse {
 	key := c.newID()
 	return command(c, op, func(ctx context.Context, n *node) (*assayv1.RecordDispositionsResponse, error) {
 		results := assayv1.NewResultServiceClient(n.conn)
@@ -105,10 +115,9 @@ func (c *cell) decideResult(op operation, id string, kind assayv1.DispositionKin
 		if err != nil {
 			return nil, err
 		}
-		decision := &assayv1.NewDisposition{Id: key, Kind: kind, Revision: seen.GetResult().GetRevision()}
-		if kind == assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL {
-			decision.DefectId = 1
-		}
+		decision := pb.CloneOf(d) // The command may run at two nodes at once.
+		decision.Id = key
+		decision.Revision = seen.GetResult().GetRevision()
 		request := &assayv1.RecordDispositionsRequest{Id: id, Operator: operator}
 		request.Dispositions = append(request.Dispositions, decision)
 		return results.RecordDispositions(ctx, request)

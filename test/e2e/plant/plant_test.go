@@ -119,6 +119,7 @@ func (p *plant) start(cells []layout) {
 	models := p.t.TempDir()
 	tiny := os.DirFS(testutil.RepoPath("benchmarks", "models", "tiny"))
 	testutil.NoError(p.t, os.CopyFS(filepath.Join(models, "tiny"), tiny))
+	testutil.WriteSorter(p.t, models, sorterLevels)
 	p.bed = testbed.New(p.t.Context(), testbed.Config{
 		Assayd:  program("assayd"),
 		Models:  models,

@@ -68,6 +68,11 @@ var decisionActions = []*action{
 	{text: "an operator rejects the last image of {part}", weight: 2, work: (*cell).reject},
 	{text: "an operator holds the last image of {part}", weight: 2, work: (*cell).hold},
 	{text: "an operator clears the first call on the last image of {part}", weight: 3, work: (*cell).clearCall},
+	{
+		text:   "an operator gives a class to the first call on the last image of {part}",
+		weight: 3,
+		work:   (*cell).giveClass,
+	},
 	{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair},
 }
 
@@ -168,6 +173,7 @@ type layout struct {
 	codes          bool
 	locator        bool
 	objects        bool // objects is true if a finder hands loose boards to the model.
+	sorts          bool // sorts is true if a classifier judges the boards instead of a detector.
 	challengeParts bool
 	plc            bool // plc is true if a PLC controls the cell's last station.
 	hermes         bool
@@ -268,6 +274,7 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	s.plc = equipment%4 == 0
 	s.hermes = equipment%4 == 2
 	s.actions = slices.Concat(mainFeatures[cell]...)
+	s.sorts = slices.Contains(s.actions, decisionActions[0]) || equipment == 5
 	// If the scenario switches jobs, also enable challenges. A job switch makes a challenge due, which affects the
 	// station even if the scenario never runs one.
 	s.challengeParts = slices.Contains(s.actions, orderActions[0])
