@@ -21,7 +21,6 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   object: 0,
   templateBox: null,
   count: null,
-  object: 0,
   ...overrides,
 })
 

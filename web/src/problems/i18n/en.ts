@@ -3,10 +3,11 @@ import { keys } from './keys.en.ts'
 import { objections } from './objections.en.ts'
 import { reasons } from './reasons.en.ts'
 import { refusals } from './refusals.en.ts'
+import { teaching } from './teaching.en.ts'
 import { warnings } from './warnings.en.ts'
 
 export const en = {
-  sentences: { warnings, objections, reasons, guards, refusals },
+  sentences: { warnings, objections, reasons, guards, refusals, teaching },
   keys,
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,

@@ -1,4 +1,4 @@
-// Why the locator refused a frame, and why teaching left an object out. The locator's codes are in inspection/guard.go.
+// Why the locator refused a frame. The codes are those of inspection/guard.go.
 import type { Sentences } from './sentences.ts'
 
 export const guards = {
@@ -37,7 +37,4 @@ export const guards = {
     'The two ends of the part cannot be told apart. Check both ends. If the part is good, set the symmetry to 2 poses.',
   SHAPE_PROTRUSION:
     'Something sticks out from the part. Check its outline. If the machine touches it, add that place to the product’s fixtures.',
-  TEACH_OBJECT_AT_BORDER: 'The object is cut off by the border.',
-  TEACH_OBJECT_TOUCHES: 'The object touches another one, or is much larger than the others.',
-  TEACH_OBJECT_UNMARKED: 'An object of a bad image is taught only if it is marked.',
 } satisfies Sentences

@@ -23,7 +23,4 @@ export const guards: typeof en = {
   SHAPE_ENDS_ALIKE: '无法区分工件的两端。请检查两端。如为良品，请将对称性设为“2 个姿态相同”。',
   SHAPE_PROTRUSION:
     '工件上有多余部分伸出。请检查其轮廓。如果设备接触工件，请将该处加入产品的夹具范围。',
-  TEACH_OBJECT_AT_BORDER: '物体被边缘截断。',
-  TEACH_OBJECT_TOUCHES: '物体与其他物体接触，或比其他物体大得多。',
-  TEACH_OBJECT_UNMARKED: '不良图像中的物体只有在被标出后才用于示教。',
 }
