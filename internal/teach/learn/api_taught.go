@@ -181,11 +181,15 @@ func (s handlers) exampleSource(res inspection.Result, class string) (api.ImageS
 	number, err := strconv.Atoi(digits)
 	for _, j := range res.Judgements {
 		at := slices.IndexFunc(j.Regions, func(g inspection.RegionResult) bool { return g.Tool == tool })
-		if at >= 0 && err == nil {
-			t, err := s.taught.Example(cmp.Or(j.Regions[at].Model, j.Model), number)
+		if at < 0 || err != nil {
+			continue
+		}
+		// A class may be known only to the later model with which a containment has judged the frame.
+		t, err := s.taught.Example(cmp.Or(j.Regions[at].Model, j.Model), number)
+		if !errors.Is(err, inspection.ErrNotFound) {
 			return api.TemplateSource(t), err
 		}
 	}
-	return api.ImageSource{}, fmt.Errorf("%w: result %s has no class %.80q: give a class's number and its tool",
+	return api.ImageSource{}, fmt.Errorf("%w: no model of result %s has an example of %.80q: give NUMBER-TOOL",
 		inspection.ErrNotFound, res.ID, class)
 }

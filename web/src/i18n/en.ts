@@ -325,14 +325,16 @@ export const en = (part: string) => ({
   helpPassingClass: 'Give a class that passes',
   helpNoClass: 'None of the classes: fails',
   whichClass: 'Which class is it?',
-  unsureReasons: (nearest: string) => ({
-    close: 'It resembles more than one class.',
-    missing: `It lacks something that every example of ${nearest} shows. Is the ${part} there?`,
-    unfamiliar: `It shows something that no example of ${nearest} shows.`,
-    colour: `It has a colour that no example of ${nearest} has.`,
-    exposure: `Its brightness or contrast differs from the examples of ${nearest}.`,
-    unlisted: 'It resembles a class that this product no longer has.',
-  }),
+  unsureReasons: {
+    close: () => 'It resembles more than one class.',
+    missing: (nearest: string) =>
+      `It lacks something that every example of ${nearest} shows. Is the ${part} there?`,
+    unfamiliar: (nearest: string) => `It shows something that no example of ${nearest} shows.`,
+    colour: (nearest: string) => `It has a colour that no example of ${nearest} has.`,
+    exposure: (nearest: string) =>
+      `Its brightness or contrast differs from the examples of ${nearest}.`,
+    unlisted: () => 'It resembles a class that this product no longer has.',
+  },
   likeliest: 'Likeliest',
   alsoLikely: 'Also likely',
   classPasses: 'Passes',

@@ -74,7 +74,7 @@ export function ReviewView() {
     store.decide(box ? 'escape' : 'real', at, { class: name, code, box })
   }
   const defect = item?.defects.at(defectIndex)
-  const choices = sortChoices(store.recipeOf(item), defect)
+  const choices = sortChoices(store.recipeOf(item, defect), defect)
   /** The node checks that the kind is the one that the class's rule gives. */
   const giveClass = (rule: 'passing' | 'failing', position: number, at: number) => {
     const given = choices?.[rule].at(position - 1)

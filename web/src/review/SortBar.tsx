@@ -21,8 +21,8 @@ interface Props {
 
 /** Why the classifier was unsure. It is empty for a clear answer, and for a reason that this page does not know. */
 function explainDoubt(reason: string, nearest: string, t: Texts): string {
-  const reasons = t.unsureReasons(nearest)
-  return Object.hasOwn(reasons, reason) ? reasons[reason as keyof typeof reasons] : ''
+  const reasons: Record<string, (nearest: string) => string> = t.unsureReasons
+  return Object.hasOwn(reasons, reason) ? reasons[reason](nearest) : ''
 }
 
 /** Gives a classifier's region its class, with one key or one tap. The likeliest classes come first. */

@@ -1,7 +1,7 @@
 // Fetches each recipe revision once, on first use. Revisions never change, so the order of responses does not matter.
 import type { ApiClient, ReviewRecipe } from '../api/client.ts'
 import { RefusedError } from '../api/http.ts'
-import type { ReviewItem } from './item.ts'
+import type { CalledDefect, ReviewItem } from './item.ts'
 
 const emptyRecipe: ReviewRecipe = {
   references: [],
@@ -22,9 +22,13 @@ export class RecipeCache {
     private readonly onChange: () => void,
   ) {}
 
-  /** The recipe that judged an item: undefined while it is loading, and an empty one if the node has none. */
-  get(item: ReviewItem): ReviewRecipe | undefined {
-    const ref = item.result.judgements.find((j) => j.recipe?.name)?.recipe
+  /**
+   * The recipe that judged an item: undefined while it is loading, and an empty one if the node has none.
+   * With a defect, it is the revision that called the defect, which is a later one if a containment called it.
+   */
+  get({ result: { judgements } }: ReviewItem, defect?: CalledDefect): ReviewRecipe | undefined {
+    const candidates = defect ? [judgements[defect.refs[0].judgement]] : judgements
+    const ref = candidates.find((j) => j.recipe?.name)?.recipe
     if (!ref) return emptyRecipe
 
     const key = `${ref.name}/${ref.revision}`

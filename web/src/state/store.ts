@@ -53,7 +53,8 @@ export class ReviewStore {
 
   decisionsOf = (item: ReviewItem) => decisionsOf(this.state, item)
   needsReview = (item: ReviewItem) => needsReview(this.state, item)
-  recipeOf = (item: ReviewItem | undefined) => item && this.recipes.get(item)
+  recipeOf = (item: ReviewItem | undefined, defect?: CalledDefect) =>
+    item && this.recipes.get(item, defect)
 
   /** The other person who is reviewing an item. */
   claimantOf(item: ReviewItem): string | undefined {

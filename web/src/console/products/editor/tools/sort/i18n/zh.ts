@@ -35,9 +35,9 @@ export const zh: typeof en = {
   keys: '点击示例后按 1 至 9。按 0 清除类别。',
   showMore: (n) => `显示更多（${n}）`,
   noCrop: '未找到工件，或图像无法读取',
-  proposed: (name: string) => `操作员：${name}`,
+  proposed: (name) => `操作员：${name}`,
   fromOperators: '来自操作员',
-  toConfirm: (count: number) =>
+  toConfirm: (count) =>
     `有 ${count} 个由操作员指定的类别等待确认。按回车键确认后用于示教，或按数字键更正。`,
   showProposals: '逐个查看',
   wasUnsure: '曾为不确定',
