@@ -21,6 +21,7 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   object: 0,
   templateBox: null,
   count: null,
+  object: 0,
   ...overrides,
 })
 
