@@ -7,6 +7,7 @@ The exit status is 1 if a bar is missed. benchmarks/classes.md describes the met
 import argparse
 import collections
 import contextlib
+import functools
 import json
 import math
 import pathlib
@@ -15,8 +16,10 @@ import re
 import sys
 import tempfile
 
+import cv2
 import numpy as np
-from PIL import Image, ImageFilter
+import scipy.ndimage
+from PIL import Image
 from taught_node import ASSAYD, BIN, ROOT, ChildNode, copy, make_serials_unique, run, teach_files
 
 # For each job, the lowest share of right answers and the highest share of wrong ones, in percent.
@@ -92,20 +95,22 @@ def repeat_frames(file, folder):
     return frames
 
 
+@functools.cache
 def paint_out(file, folder):
-    """Returns an image in which the part is covered by mirrored copies of the calmer of the two side strips."""
-    image = Image.open(file).convert("RGB")
-    pixels = np.asarray(image)
-    width = image.width // 8
-    strip = min(pixels[:, :width], pixels[:, -width:], key=lambda s: s.std(axis=(0, 1)).sum())
-    ground = Image.fromarray(np.pad(strip, [(0, 0), (0, image.width - width), (0, 0)], "symmetric"))
-    blur = ImageFilter.BoxBlur(2)
-    difference = np.abs(np.asarray(image.filter(blur), float) - np.asarray(ground.filter(blur))).max(axis=2)
-    part = Image.fromarray(difference > 15).convert("L")
-    # Widen the part's mask, and soften its edge.
-    part = part.filter(ImageFilter.BoxBlur(20)).point(lambda v: 255 * (v > 8)).filter(ImageFilter.GaussianBlur(6))
+    """Returns an image whose part is filled in with the colour around it, and with texture from elsewhere in the image.
+
+    Mirrored copies of the background would be a much easier test, because their pattern is unlike any example.
+    """
+    image = cv2.imread(str(file))
+    background = np.median(image[:, [0, -1]], axis=(0, 1))
+    differs = np.abs(cv2.GaussianBlur(image, (0, 0), 2) - background).max(axis=2) > 30
+    part = cv2.morphologyEx(differs.astype(np.uint8), cv2.MORPH_OPEN, np.ones((3, 3)))
+    part = scipy.ndimage.binary_fill_holes(cv2.dilate(part, np.ones((41, 41))))
+    filled = cv2.inpaint(image, part.astype(np.uint8), 5, cv2.INPAINT_TELEA).astype(float)
+    colour = cv2.GaussianBlur(filled, (0, 0), 6)
+    texture = np.roll(filled - colour, np.array(part.shape) // 2, (0, 1))
     painted = folder / f"{part_of(file)}-painted.jpg"
-    Image.composite(ground, image, part).save(painted, quality=95)
+    cv2.imwrite(str(painted), np.where(part[..., None], colour + texture, image).round().clip(0, 255).astype(np.uint8))
     return painted
 
 
@@ -194,7 +199,7 @@ def run_draw(home, jobs, draw, args, counts):
                 for answer in inspect(child, name, images):
                     counts[name][{kind: "right", "unsure": "unsure"}.get(answer["classes"]["image"], "wrong")] += 1
         for name in ALTERED_JOBS:
-            painted = [paint_out(file, home) for files in tested[name].values() for file in files]
+            painted = [paint_out(file, home.parent) for files in tested[name].values() for file in files]
             counts["painted out", name].update(a["verdict"] for a in inspect(child, name, painted))
         for name in shown_foreign:
             foreign = [v[0] for other in jobs if not name.startswith(other) for v in taught[other].values()]
