@@ -16,7 +16,7 @@ tools:
   kind: {model: plate, sort: [{name: screw, number: 1}, {name: hole, number: 4}]}
 `
 const crop = { x1: 10, y1: 0, x2: 19, y2: 9 }
-const plug = { region: 'old-r1c2', crop, name: 'plug', number: 2, fails: false }
+const plug = { region: 'old-r1c2', crop, name: 'plug', number: 2, fails: false, object: false }
 
 test('a new class gets an unused number, and fails unless it is named good', () => {
   const known = classesOf(parseRecipe(yaml)!, 'kind')

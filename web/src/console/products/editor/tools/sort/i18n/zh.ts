@@ -19,6 +19,9 @@ export const zh: typeof en = {
   title: (check) => `“${check}”的类别`,
   images: '各类别的图像',
   drop: '为每个类别拖入一个文件夹，或拖入图像后在下方标注。',
+  dropObjects: '请将图像拖到此处。找到的每个物体都会成为下方的一个示例。',
+  atBorder: (n) => `因触及边缘而未采用的物体：${n} 个。`,
+  noObjects: (images) => `以下图像中未找到完整的物体：${images}`,
   tooMany: (max) => `一项检查最多有 ${max} 个类别，因此未添加任何内容。请减少文件夹。`,
   contradicted: (files) => `以下图像也出现在另一类别的文件夹中，请检查其标注：${files}`,
   className: '类别名称',
@@ -35,9 +38,9 @@ export const zh: typeof en = {
   keys: '点击示例后按 1 至 9。按 0 清除类别。',
   showMore: (n) => `显示更多（${n}）`,
   noCrop: '未找到工件，或图像无法读取',
-  proposed: (name: string) => `操作员：${name}`,
+  proposed: (name) => `操作员：${name}`,
   fromOperators: '来自操作员',
-  toConfirm: (count: number) =>
+  toConfirm: (count) =>
     `有 ${count} 个由操作员指定的类别等待确认。按回车键确认后用于示教，或按数字键更正。`,
   showProposals: '逐个查看',
   wasUnsure: '曾为不确定',
