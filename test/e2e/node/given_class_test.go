@@ -85,14 +85,14 @@ func TestAClassThatAnOperatorOverrulesIsInvalidForThePLC(t *testing.T) {
 		body := fmt.Sprintf(`{"operator": "Li", "dispositions": [{"id": "%d", %s}]}`, decisions, fields)
 		return n.Call("POST", "/v1/results/"+string(id)+"/dispositions", body, nil)
 	}
-	const falseCall, real = `"kind": "DISPOSITION_KIND_FALSE_CALL", `, `"kind": "DISPOSITION_KIND_REAL", `
+	const falseCall, confirmed = `"kind": "DISPOSITION_KIND_FALSE_CALL", `, `"kind": "DISPOSITION_KIND_REAL", `
 	for _, step := range []struct{ decision, want string }{
 		{"", "NG class 1"},
 		{falseCall + `"defect_id": 1`, "OK"},
-		{real + `"defect_id": 1`, "NG class 1"},
+		{confirmed + `"defect_id": 1`, "NG class 1"},
 		{`"defect_id": 1, "class_number": 2`, "NG"},
 		{`"defect_id": 1, "class_number": 1`, "NG class 1"},
-		{real + `"defect_id": 1, "class": "no_class"`, "NG"},
+		{confirmed + `"defect_id": 1, "class": "no_class"`, "NG"},
 		{`"defect_id": 1, "class_number": 3`, "OK"},
 	} {
 		if step.decision != "" && decide(step.decision) != http.StatusOK {
