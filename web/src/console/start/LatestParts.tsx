@@ -125,9 +125,7 @@ function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement })
   const found = defects
     .filter((it) => it.called && (named(it) || !failing.some(({ name }) => name === it.region)))
     .map((it) =>
-      [regionLabel(t, it.region), named(it) || builtInLabel(it.class, t)]
-        .filter(Boolean)
-        .join(': '),
+      [placeLabel(t, it), named(it) || builtInLabel(it.class, t)].filter(Boolean).join(': '),
     )
   const isUnexplained = verdict !== 'VERDICT_PASS' && found.length + failing.length === 0
   return (

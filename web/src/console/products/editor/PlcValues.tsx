@@ -29,7 +29,9 @@ function measuredChoices({ recipe, tried, response, template }: Editing): Choice
     const numbers = resultsOf(tried, name).flatMap(({ name: region, tool, values }) => {
       const measured = values.filter(({ number }) => number !== undefined)
       // The whole image of a classifier has no tool, and the numbers of objects belong to their region.
-      const ofTool = textAt(recipe, ['regions', i, 'each', 'of']) ? undefined : response?.tools[tool]
+      const ofTool = textAt(recipe, ['regions', i, 'each', 'of'])
+        ? undefined
+        : response?.tools[tool]
       const names = ofTool?.numberNames ?? measured.map((it) => it.name)
       return names.map((value): Choice => {
         const found = measured.find((it) => it.name === value)

@@ -14,6 +14,7 @@ import type { StripImage } from '../../try/api.ts'
 import { nameOf, Sample } from '../../try/Filmstrip.tsx'
 import { useEditing } from '../context.ts'
 import { hasProposedImageLimits } from '../imageLimits.ts'
+import { findsOnly } from '../objects/rules.ts'
 import { keysAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import { kindOf } from '../toolKinds.ts'
 import { valueAt } from '../yamlEdit.ts'
@@ -26,7 +27,7 @@ export function LimitsButton({ disabled }: { disabled: boolean }) {
   const { recipe, collection } = useEditing()
   const [open, setOpen] = useState(false)
   const tools = keysAt(recipe, ['tools']).map((it) => valueAt(recipe, ['tools', it]) as Recipe)
-  const hasProposedTool = tools.some((it) => kindOf(it)?.setLimit && it.proposed)
+  const hasProposedTool = tools.some((it) => kindOf(it)?.setLimit && it.proposed && !findsOnly(it))
   if (!hasProposedTool && !hasProposedImageLimits(recipe)) return null
   return (
     <>

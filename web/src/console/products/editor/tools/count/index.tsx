@@ -5,7 +5,7 @@ import { useEditing } from '../../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
 import { findsOnly } from '../../objects/rules.ts'
-import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
+import { listAt, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
@@ -152,11 +152,13 @@ export default {
     'hole_share',
   ],
   faults: (tool) => (findsOnly(tool) ? [] : ['too_low', 'too_high']),
-  afterProposal: (yaml, _, tool) => (findsOnly(tool) ? withoutImageLimits(yaml) : yaml),
+  // "Set limits" cannot adjust a finder, so none of its settings is marked for that.
+  afterProposal: (yaml, path, tool) =>
+    findsOnly(tool) ? withoutImageLimits(setValue(yaml, [...path, 'proposed'], {})) : yaml,
   notVerified: (count, language) => (findsOnly({ count }) ? texts[language].notFound : undefined),
   setLimit: (yaml, path, { name }, side, to) =>
     setValue(
-      findsOnly(valueAt(parseRecipe(yaml), path) as Recipe) ? yaml : pinAreas(path)(yaml),
+      pinAreas(path)(yaml),
       [...path, 'count', name === 'count' ? side : `${side}_area_px`],
       to,
     ),
