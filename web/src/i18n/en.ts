@@ -1,4 +1,5 @@
 // The English texts of the operator's views.
+import { earlierExpiryOf } from '../alarms/subjects.ts'
 import type { StandingFinding } from '../wire.gen.ts'
 import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
@@ -324,14 +325,16 @@ export const en = (part: string) => ({
   helpPassingClass: 'Give a class that passes',
   helpNoClass: 'None of the classes: fails',
   whichClass: 'Which class is it?',
-  unsureReasons: (nearest: string) => ({
-    close: 'It resembles more than one class.',
-    missing: `It lacks something that every example of ${nearest} shows. Is the ${part} there?`,
-    unfamiliar: `It shows something that no example of ${nearest} shows.`,
-    colour: `It has a colour that no example of ${nearest} has.`,
-    exposure: `Its brightness or contrast differs from the examples of ${nearest}.`,
-    unlisted: 'It resembles a class that this product no longer has.',
-  }),
+  unsureReasons: {
+    close: () => 'It resembles more than one class.',
+    missing: (nearest: string) =>
+      `It lacks something that every example of ${nearest} shows. Is the ${part} there?`,
+    unfamiliar: (nearest: string) => `It shows something that no example of ${nearest} shows.`,
+    colour: (nearest: string) => `It has a colour that no example of ${nearest} has.`,
+    exposure: (nearest: string) =>
+      `Its brightness or contrast differs from the examples of ${nearest}.`,
+    unlisted: () => 'It resembles a class that this product no longer has.',
+  },
   likeliest: 'Likeliest',
   alsoLikely: 'Also likely',
   classPasses: 'Passes',
@@ -572,6 +575,7 @@ export const en = (part: string) => ({
     retested: (n: string) => `${n} passed a retest without repair`,
     afterReview: 'Yield after review',
     undecidedParts: (n: string) => `${n} undecided`,
+    freedBad: (n: string) => `${n} of them freed by a person`,
     foundByPeople: 'found in review so far',
     late: (n: string) => `${n} too late`,
     by: {
@@ -665,6 +669,13 @@ export const en = (part: string) => ({
       low_yield: {
         title: () => 'The first-pass yield is low.',
         hint: 'The tab Line names the reasons.',
+      },
+      expiry_corrected: {
+        title: (subject: string) => {
+          const { lot, expiry, parts } = earlierExpiryOf(subject)
+          return `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`
+        },
+        hint: 'Find them in the lot’s export of results, and check their date. Acknowledging ends this alarm.',
       },
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
@@ -846,6 +857,14 @@ export const en = (part: string) => ({
       reason: 'Parts were lost without an alarm',
       done: 'The alarms are on for this line’s next parts. Their limits are under System > Alarms.',
     },
+  },
+  partClasses: {
+    title: 'Parts by class',
+    class: 'Class',
+    parts: 'Parts',
+    items: 'Regions or objects',
+    share: 'Share',
+    inParts: 'In this many parts',
   },
   lotReport: {
     title: 'Lot report',

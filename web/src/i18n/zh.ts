@@ -1,3 +1,4 @@
+import { earlierExpiryOf } from '../alarms/subjects.ts'
 import { causes } from './causes.zh.ts'
 import type { Texts } from './en.ts'
 
@@ -41,7 +42,7 @@ export const zh = (part: string): Texts => ({
   },
   thisDefect: '仅此缺陷',
   thisObject: '仅此对象',
-  objectOf: (number: number, region: string) => `对象 ${number}（${region}）`,
+  objectOf: (number, region) => `对象 ${number}（${region}）`,
   holdPart: `扣留此${part}`,
   note: '备注',
   undo: '撤销',
@@ -307,21 +308,21 @@ export const zh = (part: string): Texts => ({
   helpPassingClass: '指定一个合格的类别',
   helpNoClass: '不属于任何类别：不合格',
   whichClass: '它属于哪个类别？',
-  unsureReasons: (nearest: string) => ({
-    close: '它与多个类别都相似。',
-    missing: `它缺少“${nearest}”的每个示例都有的特征。${part}是否在位？`,
-    unfamiliar: `它带有“${nearest}”的示例中都没有的特征。`,
-    colour: `它带有“${nearest}”的示例中都没有的颜色。`,
-    exposure: `它的亮度或对比度与“${nearest}”的示例不同。`,
-    unlisted: '它与此产品已不再使用的一个类别相似。',
-  }),
+  unsureReasons: {
+    close: () => '它与多个类别都相似。',
+    missing: (nearest) => `它缺少“${nearest}”的每个示例都有的特征。${part}是否在位？`,
+    unfamiliar: (nearest) => `它带有“${nearest}”的示例中都没有的特征。`,
+    colour: (nearest) => `它带有“${nearest}”的示例中都没有的颜色。`,
+    exposure: (nearest) => `它的亮度或对比度与“${nearest}”的示例不同。`,
+    unlisted: () => '它与此产品已不再使用的一个类别相似。',
+  },
   likeliest: '最可能',
   alsoLikely: '也有可能',
   classPasses: '合格',
   classFails: '不合格',
   noneOfThese: '都不是',
   example: '此类别的示例',
-  givenClass: (name: string) => `已指定类别：${name}`,
+  givenClass: (name) => `已指定类别：${name}`,
   spotCheck: '抽检',
   spotCheckHint: '抽检：模型判定此工件合格，工件未被拦下。它是良品（⇧F）还是不良品（⇧D）？',
   minimap: '缩略图：点按即可查看该处',
@@ -538,6 +539,7 @@ export const zh = (part: string): Texts => ({
     retested: (n) => `${n} 件未维修即复测通过`,
     afterReview: '复判后良率',
     undecidedParts: (n) => `${n} 件待定`,
+    freedBad: (n) => `其中 ${n} 件由人工放行`,
     foundByPeople: '目前经复判发现',
     late: (n) => `${n} 次超时`,
     by: {
@@ -622,6 +624,13 @@ export const zh = (part: string): Texts => ({
     kinds: {
       not_judged: { title: () => '连续多个工件未判定。', hint: '请在“产线”页查看原因。' },
       low_yield: { title: () => '直通率过低。', hint: '请在“产线”页查看原因。' },
+      expiry_corrected: {
+        title: (subject) => {
+          const { lot, expiry, parts } = earlierExpiryOf(subject)
+          return `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`
+        },
+        hint: '请在该批次的结果导出中找到这些工件，并核对其日期。确认后此报警即结束。',
+      },
       value_drift: {
         title: (value) => `${value} 正向限值漂移。`,
         hint: '请检查前道工序，并测量标准件。',
@@ -792,6 +801,14 @@ export const zh = (part: string): Texts => ({
       reason: '工件损失时没有报警',
       done: '已为本产线的后续工件开启报警。可在“系统 > 报警”中修改限值。',
     },
+  },
+  partClasses: {
+    title: '各类别工件数',
+    class: '类别',
+    parts: '工件数',
+    items: '区域或物体数',
+    share: '占比',
+    inParts: '所在工件数',
   },
   lotReport: {
     title: '批次报告',

@@ -4,7 +4,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
-import { builtInLabel, formatTime, regionLabel } from '../../i18n/index.ts'
+import { builtInLabel, formatTime, placeLabel, regionLabel } from '../../i18n/index.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { faultName } from '../../state/faults.ts'
 import { parseVerdict } from '../../state/item.ts'
@@ -125,9 +125,7 @@ function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement })
   const found = defects
     .filter((it) => it.called && (named(it) || !failing.some(({ name }) => name === it.region)))
     .map((it) =>
-      [regionLabel(t, it.region), named(it) || builtInLabel(it.class, t)]
-        .filter(Boolean)
-        .join(': '),
+      [placeLabel(t, it), named(it) || builtInLabel(it.class, t)].filter(Boolean).join(': '),
     )
   const isUnexplained = verdict !== 'VERDICT_PASS' && found.length + failing.length === 0
   return (

@@ -18,7 +18,7 @@ export const en = {
   acceptObjections: 'I accept the objections below, and want to create the product anyway.',
   removeEarlier: 'Remove them',
   judgedBad: (names: string) =>
-    `An operator has judged these parts bad: ${names}. Leave them out, or label them bad.`,
+    `These parts did not pass or were judged bad: ${names}. Leave them out, or label each one under Images.`,
   intro:
     'Give one image each of 20 or more good parts, taken just as they will be in production. Bad parts show what the model misses.',
   station: 'Take images from',
@@ -85,6 +85,10 @@ export const en = {
   whereIsIt: 'Where is the defect?',
   guessHint: 'The dashed box is the model’s guess. Accept it, or drag a box around each defect.',
   drawHint: 'Drag a box around each defect.',
+  objectHints: {
+    guess: 'The dashed box is the model’s guess. Accept it, or click each bad object.',
+    draw: 'Click each bad object, or drag a box around its defect. The other objects are not taught.',
+  },
   acceptGuess: 'Accept the guess',
   noBox: 'No box',
   box: (n: number) => `Box ${n}`,

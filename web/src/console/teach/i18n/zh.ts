@@ -14,7 +14,8 @@ export const zh: typeof en = {
     `此名称下已有先前添加的图像 ${n} 张。本次示教不使用它们，但以后测试和重新示教时会用到。`,
   acceptObjections: '我接受以下异议，仍要创建该产品。',
   removeEarlier: '移除这些图像',
-  judgedBad: (names) => `操作员已将这些零件判为不良：${names}。请排除它们，或将其标为不良。`,
+  judgedBad: (names) =>
+    `这些零件未通过检测或已被判为不良：${names}。请排除它们，或在“图像”页逐张标注。`,
   intro:
     '请提供至少 20 个良品的图像，每件一张，拍摄条件须与生产时相同。不良品用于了解模型的漏检情况。',
   station: '图像来源',
@@ -74,6 +75,10 @@ export const zh: typeof en = {
   whereIsIt: '缺陷在哪里？',
   guessHint: '虚线框是模型的推测。请接受，或拖动框选每个缺陷。',
   drawHint: '请拖动框选每个缺陷。',
+  objectHints: {
+    guess: '虚线框是模型的猜测。请接受它，或点击每个不良的物体。',
+    draw: '请点击每个不良的物体，或在其缺陷周围拖出方框。其余物体不用于示教。',
+  },
   acceptGuess: '接受推测',
   noBox: '不标注',
   box: (n) => `缺陷框 ${n}`,
