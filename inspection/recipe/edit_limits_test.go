@@ -45,6 +45,7 @@ regions:
       of: belt
       max: 9
 image: {size: [640, 480]}
+budget: 1s
 `
 	for region, want := range map[string]string{
 		"first":  strings.Replace(text, "[64, 64]", "[120, 80]", 1),

@@ -390,7 +390,7 @@ func (t *teaching) releaseDraft(ctx context.Context, id string) error {
 	if err := recipes.PrintRelease(t.app, id, resp); err != nil || t.recipeFile == "" {
 		return err
 	}
-	_, err = fmt.Fprintf(t.app.Out, "Teaching may have changed thresholds or the budget. To update your file: "+
+	_, err = fmt.Fprintf(t.app.Out, "Teaching may have changed thresholds, sizes or the budget. To update your file: "+
 		"assay recipes export %s --dir %s\n", t.req.GetRecipe(), usage.ShellPath(filepath.Dir(t.recipeFile)))
 	return err
 }
