@@ -2,7 +2,7 @@
 //   - A model that reads printed text.
 //   - A larger feature extractor (backbone), needed to train defect models of the grade "fine".
 //
-// This package validates the files, and the model registry stores and distributes them. See ADR 0124.
+// This package validates the files, and the model registry stores and distributes them.
 package addon
 
 import (

@@ -4,5 +4,5 @@
 // The services are in sub-packages. Package ingest receives camera frames, api serves the MES, the command line and the
 // console, and oip serves the Open Inference Protocol. Optional features mount their own services through api.Feature.
 //
-// Only package node imports this package (ADR 0040).
+// Only package node imports this package.
 package server

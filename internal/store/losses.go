@@ -19,8 +19,8 @@ const countedRun = "p.master = 0 AND (p.complete = 1 OR p.closed = 1)"
 func storableLoss(l stats.Loss) stats.Loss { return stats.Loss(keyText(string(l))) }
 
 // nameSeparator joins a reason and its stats.NamedLoss in the columns parts.frame_loss, parts.loss and
-// stats_losses.reason. The two share a column, because a second table would add a row to the commit of each lost part
-// (ADR 0161).
+// stats_losses.reason. The two share a column, because a second table would add a row to the commit of each lost
+// part.
 const nameSeparator = "\t"
 
 // unpackLoss returns the reason in a stored loss. If `named` is true, it prefers the stats.NamedLoss.

@@ -1,5 +1,5 @@
 // Package backup saves a standalone node to a single archive, and restores it. The archive contains the data directory,
-// the node's settings, the files that they refer to, and the cameras of the node's own agent. See ADR 0106.
+// the node's settings, the files that they refer to, and the cameras of the node's own agent.
 package backup
 
 import (

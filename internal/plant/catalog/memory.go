@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Memory configures which recipes stay loaded. The zero value keeps all of them loaded. See ADR 0101.
+// Memory configures which recipes stay loaded. The zero value keeps all of them loaded.
 type Memory struct {
 	Limit int64        // in bytes; 0 means no limit
 	Used  func() int64 // returns the process's memory use; required if Limit is set

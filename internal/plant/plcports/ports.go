@@ -1,5 +1,5 @@
 // Package plcports manages the ports through which PLCs talk to stations. It stores each station's
-// ports as revisions of the plant's configuration, and opens the ports that belong to this node. See ADR 0103.
+// ports as revisions of the plant's configuration, and opens the ports that belong to this node.
 package plcports
 
 import (

@@ -1,5 +1,5 @@
 // Package archive exports and imports a product (its recipe, templates, models and test set) as one ZIP file, so that
-// the product can be moved to another plant. See ADR 0105. The file contains:
+// the product can be moved to another plant. The file contains:
 //
 //	product.json             the index
 //	recipe.yaml

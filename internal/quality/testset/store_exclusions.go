@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// The audit log is the only record of exclusions (ADR 0145). Both actions have a recipe as their subject.
+// The audit log is the only record of exclusions. Both actions have a recipe as their subject.
 const (
 	actionExclude = "testset.exclude"
 	actionRelease = "testset.release"

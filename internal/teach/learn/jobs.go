@@ -19,7 +19,7 @@ const (
 	maxUnfinishedJobs = 8
 )
 
-// jobs lets clients repeat a training request without training twice (ADR 0125). A request with the same job ID and
+// jobs lets clients repeat a training request without training twice. A request with the same job ID and
 // content as an earlier one waits for the earlier result. Failed jobs are forgotten, so that they can be retried. The
 // zero value is ready to use.
 type jobs struct {

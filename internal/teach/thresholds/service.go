@@ -1,4 +1,4 @@
-// Package thresholds helps an engineer to tune a recipe's thresholds (ADR 0053). It reports how recent parts scored,
+// Package thresholds helps an engineer to tune a recipe's thresholds. It reports how recent parts scored,
 // proposes new thresholds, and saves them as a recipe revision. It works from recorded detections, and never runs a
 // model.
 package thresholds

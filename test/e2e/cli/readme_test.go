@@ -48,7 +48,7 @@ func typeCommands(t *testing.T, page string) string {
 	for _, name := range []string{"assayd", "assay-lab"} {
 		testutil.NoError(t, os.Symlink(testutil.Program(t, name), filepath.Join(dir, "bin", name)))
 	}
-	for _, name := range []string{"Makefile", "scripts", ".tools", "proto"} {
+	for _, name := range []string{"Makefile", "scripts", ".tools", "proto", "models"} {
 		testutil.NoError(t, os.Symlink(testutil.RepoPath(name), filepath.Join(dir, name)))
 	}
 	// If the commands name the default ports, give the node and the commands addresses that no other test has.
@@ -125,9 +125,11 @@ func TestREADMEWorksFromTopToBottom(t *testing.T) {
 	if called := count(`cover-3\d\d .*REVIEW|REVIEW.* cover-3\d\d`); called != 2*4 {
 		t.Errorf("got %d lines of called covers, want each of 4 in the stream and in the results:\n%s", called, out)
 	}
-	answer := regexp.MustCompile(`\{"verdict": ?"VERDICT_REVIEW".*?"resultId": ?"(\w{32})"`).FindStringSubmatch(out)
+	// The imported classifier gives the sample image its second class, as the golden set of models/steel says.
+	answer := regexp.MustCompile(`\{"verdict": ?"VERDICT_FAIL".*?"resultId": ?"(\w{32})".*"class": ?"ash"`).
+		FindStringSubmatch(out)
 	if answer == nil || count(`"parts":.*"id": ?"`+answer[1]) != 1 {
-		t.Errorf("want that curl gets the verdict REVIEW, and then finds that result in the record:\n%s", out)
+		t.Errorf("want that curl gets FAIL for the class ash, and then finds that result in the record:\n%s", out)
 	}
 }
 

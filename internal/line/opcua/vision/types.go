@@ -1,6 +1,6 @@
 // Package vision exposes a station as a VisionSystemType object of OPC 40100-1 (Machine Vision), version 1.0. This
 // gives PLCs a standard way to request inspections and read the results. The package keeps no state that a restart
-// could lose. See docs/adr/0091.
+// could lose.
 package vision
 
 import (

@@ -14,7 +14,7 @@ import (
 
 // AddonFiles maps the file names of an add-on to their contents. An add-on is a pretrained model that an admin
 // installs, such as the model that reads text. Nodes store and exchange an add-on like a model version. However, an
-// add-on has no manifest and is not listed in the model repository. See ADR 0124.
+// add-on has no manifest and is not listed in the model repository.
 type AddonFiles map[string][]byte
 
 func (a AddonFiles) describe() (files []models.FileInfo) {

@@ -1,4 +1,4 @@
-// A product's tab "Images": the one place in which an engineer teaches, tests and sets the threshold (ADR 0137).
+// A product's tab "Images": the one place in which an engineer teaches, tests and sets the threshold.
 import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'

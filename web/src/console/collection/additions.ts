@@ -1,5 +1,5 @@
 // The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product or
-// must teach from them, and then join its collection (ADR 0146). Like the unsaved edits, they outlast every view.
+// must teach from them, and then join its collection. Like the unsaved edits, they outlast every view.
 import { useSyncExternalStore } from 'react'
 import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'

@@ -1,4 +1,4 @@
-// Unfinished teachings in IndexedDB, so that they outlast a reload and a closed tab (ADR 0125).
+// Unfinished teachings in IndexedDB, so that they outlast a reload and a closed tab.
 import type { ImageSource } from './api.ts'
 import type { Joined } from './teachingImages.ts'
 import { restoreSample, type Sample } from './samples.ts'
