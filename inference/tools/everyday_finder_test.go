@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	_ "golang.org/x/image/bmp"
+
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -54,7 +56,9 @@ func TestEverydayFinderOnRods(t *testing.T) {
 	rods := colourPhotos(t, "photos/rods/*.bmp", 15)
 	// The blobs were counted by eye. Rods that touch are one blob.
 	blobs := []float64{3, 3, 3, 2, 2, 2, 3, 3, 3, 4, 2, 1, 2, 3, 2}
-	for template, least := range map[int]int{0: 13, 9: 13, 13: 13} {
+	// Two images have clusters of iron powder that are fragments unless the template shows them too. One image has a
+	// screw that is a fragment unless the template shows it. Template 0 shows neither, 9 the screw, and 13 the powder.
+	for template, least := range map[int]int{0: 12, 9: 13, 13: 14} {
 		tool := must(rods[template].Propose(t, wholeImage(rods[template]), firstFinder))
 		right := 0
 		for i, p := range rods {

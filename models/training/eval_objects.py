@@ -4,7 +4,7 @@
 YOLOX-nano finds the objects, and a second ONNX model looks at each crop. The Python side is that of
 inference/testdata/reference/reference.py, which shares no code with the node. The exit status is 1 if the objects
 differ, or if a score differs by more than 0.02. benchmarks/models.md has the results.
-Needs numpy, Pillow and onnxruntime.
+Needs numpy, OpenCV, Pillow and onnxruntime.
 """
 
 import argparse
@@ -17,6 +17,7 @@ import shutil
 import sys
 import tempfile
 
+import cv2
 import numpy as np
 import onnxruntime
 from PIL import Image, ImageOps
@@ -34,6 +35,9 @@ MAX_SCORE_ERROR, MAX_CORNER_ERROR_PX = 0.02, 1
 spec = importlib.util.spec_from_file_location("reference", REFERENCE / "reference.py")
 reference = importlib.util.module_from_spec(spec)
 spec.loader.exec_module(reference)
+# OpenCV resizes in fixed point, as these models' own code and the node do. Rounding one grey level differently moves a
+# box by a fraction of a pixel, and the second model would then get another crop.
+reference.linear = lambda image, width, height: cv2.resize(np.ascontiguousarray(image), (width, height))
 RUN = {"yolox-nano": reference.run_yolox_nano, "ultraface": reference.run_ultraface}
 
 

@@ -3,6 +3,7 @@ package count
 import (
 	"image"
 	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -18,7 +19,7 @@ type contrastMap struct {
 	cellArea float64
 	// background is the background's colour at the region's centre.
 	background vision.Colour
-	luma       *image.Gray
+	cells      *vision.Raster
 	// brighter and darker say by how much a cell exceeds or falls short of the background, in the colour channel in
 	// which it does so most. A red part on a green belt has both, and a shadow is only darker. either is their maximum.
 	brighter, darker, either *image.Gray
@@ -43,8 +44,8 @@ func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
 		m.domain = append(m.domain, vision.Run{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X})
 	}
 	m.domain = vision.Union(m.domain)
-	cells := m.sample(&frame, min(step, 2))
-	background := fitBackground(cells, polygon)
+	m.cells = m.sample(&frame, min(step, 2))
+	background := fitBackground(m.cells, polygon)
 	m.background = background.At(inspection.Point{X: float64(m.size.X) / 2, Y: float64(m.size.Y) / 2})
 	if light == 0 {
 		light = m.background.Luma()
@@ -53,65 +54,112 @@ func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
 	return m
 }
 
-// sample returns the cells in RGB. Each cell is the mean of n x n pixels, where n is 1 or 2.
+// sample returns the cells, with the frame's order of channels. Each cell is the mean of n x n pixels, where n is 1 or 2.
 func (m *contrastMap) sample(frame *inspection.Pixels, n int) *vision.Raster {
-	cells := &vision.Raster{W: m.size.X, H: m.size.Y, Channels: 3, RGB: true}
+	cells := &vision.Raster{W: m.size.X, H: m.size.Y, Channels: 3, RGB: !frame.BGR}
 	cells.Pix = make([]byte, 3*cells.W*cells.H)
+	samples := make([]byte, 3*cells.W)
 	sums := make([]uint16, 3*cells.W)
 	pitch := 1 / float64(n)
-	shift := 2 * (n - 1) // Shifting a sum by this many bits divides it by n².
 	for y := range cells.H {
+		row := cells.Pix[y*len(sums):][:len(sums)]
+		if n == 1 {
+			m.sampleRow(row, frame, inspection.Point{X: 0.5, Y: float64(y) + 0.5})
+			continue
+		}
 		clear(sums)
 		for k := range n * n {
-			at := inspection.Point{X: (float64(k%n) + 0.5) * pitch, Y: float64(y) + (float64(k/n)+0.5)*pitch}
-			p := m.toFrame(at)
-			next := m.toFrame(inspection.Point{X: at.X + 1, Y: at.Y})
-			dx, dy := next.X-p.X, next.Y-p.Y
-			for x := 0; x < len(sums); x += 3 {
-				r, g, b := frame.RGB(min(max(int(p.X), 0), frame.Width-1), min(max(int(p.Y), 0), frame.Height-1))
-				sums[x] += uint16(r)
-				sums[x+1] += uint16(g)
-				sums[x+2] += uint16(b)
-				p.X += dx
-				p.Y += dy
+			from := inspection.Point{X: (float64(k%n) + 0.5) * pitch, Y: float64(y) + (float64(k/n)+0.5)*pitch}
+			m.sampleRow(samples, frame, from)
+			for i, v := range samples {
+				sums[i] += uint16(v)
 			}
 		}
-		row := cells.Pix[y*len(sums):][:len(sums)]
 		for i, sum := range sums {
-			row[i] = uint8(sum >> shift)
+			row[i] = uint8(sum / 4)
 		}
 	}
 	return cells
 }
 
+// sampleRow fills a row with three channels of the pixels that lie one cell apart, starting at a point in cells.
+func (m *contrastMap) sampleRow(row []byte, frame *inspection.Pixels, from inspection.Point) {
+	const bits = 32 // Positions are fixed-point numbers, because converting floats would take most of the time.
+	first := m.toFrame(from)
+	next := m.toFrame(inspection.Point{X: from.X + 1, Y: from.Y})
+	x, y := int64(first.X*(1<<bits)), int64(first.Y*(1<<bits))
+	dx, dy := int64((next.X-first.X)*(1<<bits)), int64((next.Y-first.Y)*(1<<bits))
+	width, height, channels := frame.Width, frame.Height, frame.Channels
+	if start := int(y>>bits)*width + int(x>>bits); channels == 3 && dx == 1<<bits && dy == 0 &&
+		x >= 0 && y >= 0 && int(x>>bits)+len(row)/3 <= width && int(y>>bits) < height {
+		copy(row, frame.Bytes[3*start:])
+		return
+	}
+	pixels := frame.Bytes
+	step := channels / 3 // A grey frame gives its one channel three times.
+	for ; len(row) >= 3; row = row[3:] {
+		at := (min(max(int(y>>bits), 0), height-1)*width + min(max(int(x>>bits), 0), width-1)) * channels
+		row[0] = pixels[at]
+		row[1] = pixels[at+step]
+		row[2] = pixels[at+2*step]
+		x += dx
+		y += dy
+	}
+}
+
 func (m *contrastMap) subtract(background *vision.Background, light int) {
 	// Below this grey level, a background says too little about the light to divide by it.
 	const darkest = 32
-	// The background changes slowly, so it is evaluated only once for a stretch of cells.
-	const stretches = 128
+	// The background changes slowly, so it is evaluated only once for each tile of a grid with this many columns.
+	const columns = 128
 	whole := image.Rectangle{Max: m.size}
-	m.luma = image.NewGray(whole)
 	m.brighter = image.NewGray(whole)
 	m.darker = image.NewGray(whole)
 	m.either = image.NewGray(whole)
-	cells := background.Frame[0].Pix
-	stretch := max(m.size.X/stretches, 1)
-	for y := range m.size.Y {
-		for x := 0; x < m.size.X; x += stretch {
-			ground := background.At(inspection.Point{X: float64(x) + float64(stretch)/2, Y: float64(y) + 0.5})
-			gain := max(light, darkest) << 8 / max(ground.Luma(), darkest) // 8 binary places
-			for i := y*m.size.X + x; i < y*m.size.X+min(x+stretch, m.size.X); i++ {
-				c := vision.Colour{int(cells[3*i]), int(cells[3*i+1]), int(cells[3*i+2])}
-				r, g, b := c[0]-ground[0], c[1]-ground[1], c[2]-ground[2]
-				brighter := uint8(min(max(r, g, b, 0)*gain>>8, math.MaxUint8))
-				darker := uint8(min(max(-r, -g, -b, 0)*gain>>8, math.MaxUint8))
-				m.luma.Pix[i] = uint8(c.Luma())
-				m.brighter.Pix[i] = brighter
-				m.darker.Pix[i] = darker
-				m.either.Pix[i] = max(brighter, darker)
+	side := max(m.size.X/columns, 1)
+	for y := 0; y < m.size.Y; y += side {
+		for x := 0; x < m.size.X; x += side {
+			ground := background.At(inspection.Point{X: float64(x) + float64(side)/2, Y: float64(y) + float64(side)/2})
+			gain := max(light, darkest) << 8 / max(ground.Luma(), darkest)
+			if !m.cells.RGB {
+				slices.Reverse(ground[:])
 			}
+			m.subtractTile(image.Rect(x, y, x+side, y+side).Intersect(whole), ground, gain)
 		}
 	}
+}
+
+// subtractTile fills in the contrasts of a tile. The gain is a fixed-point number with 8 binary places.
+func (m *contrastMap) subtractTile(tile image.Rectangle, ground vision.Colour, gain int) {
+	for y := tile.Min.Y; y < tile.Max.Y; y++ {
+		first := y*m.size.X + tile.Min.X
+		brighter := m.brighter.Pix[first:][:tile.Dx()]
+		darker := m.darker.Pix[first:][:len(brighter)]
+		either := m.either.Pix[first:][:len(brighter)]
+		cells := m.cells.Pix[3*first:]
+		for i := range brighter {
+			cell := cells[3*i : 3*i+3]
+			a, b, c := int(cell[0])-ground[0], int(cell[1])-ground[1], int(cell[2])-ground[2]
+			up := min(max(a, b, c, 0)*gain>>8, math.MaxUint8)
+			down := min(-min(a, b, c, 0)*gain>>8, math.MaxUint8)
+			brighter[i] = uint8(up)
+			darker[i] = uint8(down)
+			either[i] = uint8(max(up, down))
+		}
+	}
+}
+
+// medianGrey returns the median grey level of some cells.
+func (m *contrastMap) medianGrey(cells vision.Region) uint8 {
+	var h vision.Histogram
+	pyramid := vision.Pyramid{*m.cells}
+	step := 1 + int(math.Sqrt(cells.Area()))/16 // A few thousand cells are enough.
+	for _, r := range cells {
+		for x := r.X1; x < r.X2; x += step {
+			h[pyramid.Colour(0, x, r.Y).Luma()]++
+		}
+	}
+	return h.Quantile(0.5)
 }
 
 // plane returns the contrast of objects that look as the key `object` says.

@@ -268,7 +268,7 @@ func (m *contrastMap) measure(cells, material vision.Region) blob {
 	object := objectOf(cells, m.toFrame)
 	return blob{
 		area:   int(m.areaOf(cells)),
-		median: cells.Intersection(material).Histogram(m.luma).Quantile(0.5),
+		median: m.medianGrey(cells.Intersection(material)),
 		place:  object.Box,
 		object: object,
 	}
