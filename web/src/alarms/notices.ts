@@ -21,13 +21,19 @@ export interface Notice {
   link?: string
 }
 
-type KindTexts = Record<string, { title(subject: string): string; hint: string } | undefined>
+type KindTexts = Record<string, { title(...subject: string[]): string; hint: string } | undefined>
 
 export const placeOf = ({ line, station }: { line: string; station: string }) =>
   station && `${line}/${station}`
 
 export const isAboutDefect = ({ kind }: Alarm) =>
   kind === 'consecutive_defects' || kind === 'repeated_location'
+
+/** Splits the subject of an expiry_corrected alarm, which is LOT/EXPIRY/PARTS. The lot may contain slashes. */
+function splitExpiry(subject: string) {
+  const words = subject.split('/')
+  return [words.slice(0, -2).join('/'), ...words.slice(-2)]
+}
 
 /** A kind that only a newer node knows shows that node's message. */
 export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) => string): Notice {
@@ -37,7 +43,9 @@ export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) =
     key: alarm.id,
     level: alarm.acknowledgedBy ? 'acknowledged' : 'new',
     place: placeOf(alarm),
-    title: text?.title(subject) ?? alarm.kind,
+    title:
+      text?.title(...(alarm.kind === 'expiry_corrected' ? splitExpiry(subject) : [subject])) ??
+      alarm.kind,
     hint: text?.hint ?? inPageWords(alarm.message),
     detail: alarm.message,
     alarm,

@@ -1,5 +1,4 @@
 // The English texts of the operator's views.
-import { earlierExpiryOf } from '../alarms/subjects.ts'
 import type { StandingFinding } from '../wire.gen.ts'
 import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
@@ -671,10 +670,8 @@ export const en = (part: string) => ({
         hint: 'The tab Line names the reasons.',
       },
       expiry_corrected: {
-        title: (subject: string) => {
-          const { lot, expiry, parts } = earlierExpiryOf(subject)
-          return `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`
-        },
+        title: (lot: string, expiry: string, parts: string) =>
+          `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`,
         hint: 'Find them in the lot’s export of results, and check their date. Acknowledging ends this alarm.',
       },
       value_drift: {

@@ -1,4 +1,3 @@
-import { earlierExpiryOf } from '../alarms/subjects.ts'
 import { causes } from './causes.zh.ts'
 import type { Texts } from './en.ts'
 
@@ -625,10 +624,8 @@ export const zh = (part: string): Texts => ({
       not_judged: { title: () => '连续多个工件未判定。', hint: '请在“产线”页查看原因。' },
       low_yield: { title: () => '直通率过低。', hint: '请在“产线”页查看原因。' },
       expiry_corrected: {
-        title: (subject) => {
-          const { lot, expiry, parts } = earlierExpiryOf(subject)
-          return `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`
-        },
+        title: (lot, expiry, parts) =>
+          `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`,
         hint: '请在该批次的结果导出中找到这些工件，并核对其日期。确认后此报警即结束。',
       },
       value_drift: {
