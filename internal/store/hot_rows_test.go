@@ -37,6 +37,7 @@ func TestIntegrationHotRowsAreFoundWithoutTheirOldVersions(t *testing.T) {
 	deltas.add(statsKey{defectStats, scope, [4]any{"class", ""}}, 1, statsDelta{1})
 	deltas.add(statsKey{locationStats, scope, [4]any{"class", "", "", 0}}, 1, statsDelta{1})
 	deltas.add(statsKey{lossStats, scope, [4]any{"late"}}, 1, statsDelta{1})
+	deltas.add(statsKey{classStats, scope, [4]any{"kind", "", "red"}}, 1, statsDelta{1})
 	numbered := inspection.OpenRequest{ArmRequest: inspection.ArmRequest{Number: 1}}
 	request := &preparedEntry{Entry: &inspection.Entry{Request: &numbered}}
 

@@ -71,7 +71,7 @@ func fillEveryTable(t *testing.T) string {
 	for seq := range uint64(510) {
 		many = append(many, storetest.Entry(100+seq, good))
 	}
-	record(t, s, many...)
+	record(t, s, append(many, crate(700, "banana"))...)
 	decide(t, s, 2, inspection.JudgedBad)
 
 	succeeds := func(_ any, err error) {

@@ -20,7 +20,7 @@ func (s *Service) NotPassed(ctx context.Context, set string, items []inspection.
 	notPassed := map[string]bool{}
 	var ids []string
 	for _, it := range items {
-		if it.FromProduction() && it.Frame.Recipe == inspection.TestSetRecipe(set) {
+		if it.FromProduction() {
 			notPassed[it.ID] = true
 			ids = append(ids, it.ID)
 		}
@@ -31,8 +31,10 @@ func (s *Service) NotPassed(ctx context.Context, set string, items []inspection.
 	db := s.store.DB()
 	text := "SELECT r.id FROM " + db.Dialect.StringTable("$1", "wanted") +
 		db.Dialect.LookupJoin("results", "r", "r.id = wanted.value") +
-		db.Dialect.LookupJoin("parts", "p", "p.n = r.part") + " WHERE p.verdict = 'PASS' OR r.effective_reason = $2"
-	query := store.SelectValues[string](text, store.JSONList(ids), string(inspection.ReasonUnknownRecipe))
+		db.Dialect.LookupJoin("parts", "p", "p.n = r.part") +
+		" WHERE p.verdict = 'PASS' OR r.recipe <> $2 OR r.effective_reason = $3"
+	recipe := inspection.TestSetRecipe(set)
+	query := store.SelectValues[string](text, store.JSONList(ids), recipe, string(inspection.ReasonUnknownRecipe))
 	passed, err := store.ReadAll(ctx, db.Queries, query)
 	if err != nil {
 		return nil, fmt.Errorf("store: read the verdicts of parts: %w", err)

@@ -111,6 +111,7 @@ func TestExportsNameToolRegionPoseAndCode(t *testing.T) {
 		dispositionJSON{Kind: inspection.FalseCall, DefectID: 2},
 		dispositionJSON{Kind: inspection.Escape, Class: "dent", Box: inspection.Box{X2: 10, Y2: 10}},
 	)
+	r.Frame.Expiry = "2029-01-31"
 	r.Judgements = r.Judgements[:1]
 	j := &r.Judgements[0]
 	j.Facts = &inspection.ImageFacts{Pose: &inspection.Pose{X: 100, Y: 50, Angle: 180}}

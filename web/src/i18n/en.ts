@@ -859,7 +859,7 @@ export const en = (part: string) => ({
     title: 'Parts by class',
     class: 'Class',
     parts: 'Parts',
-    items: 'Regions or objects',
+    items: 'Count',
     share: 'Share',
     inParts: 'In this many parts',
   },

@@ -803,7 +803,7 @@ export const zh = (part: string): Texts => ({
     title: '各类别工件数',
     class: '类别',
     parts: '工件数',
-    items: '区域或物体数',
+    items: '数量',
     share: '占比',
     inParts: '所在工件数',
   },
