@@ -116,6 +116,7 @@ var imageFaults = []string{
 	string(CauseLowContrast),
 	string(CauseBlurred),
 	string(CauseShifted),
+	string(CauseBlankImage),
 	string(ReasonRepeatedImage),
 	string(ReasonReference),
 }

@@ -179,6 +179,18 @@ func TestWhatWasNotCheckedNeverPasses(t *testing.T) {
 	}
 }
 
+func TestABlankImageIsNotEjectedUnnoticed(t *testing.T) {
+	b := beltWith(inspection.Candidate{Class: "oil", Score: 0.6, Box: capAt(100, 60, 40, 1).Box})
+	ejecting := &inspection.Recipe{EjectOnly: true}
+	for mean, want := range map[float64]bool{100: true, 4: false} {
+		b.mean, b.contrast = mean, 2
+		j := b.judge(t, surfaceCheck, "min: 0")
+		if got := ejecting.SkipsReview(&j); j.Verdict != inspection.Fail || got != want {
+			t.Errorf("mean %g: got %s and SkipsReview = %t, want FAIL and %t", mean, j.Verdict, got, want)
+		}
+	}
+}
+
 func TestCropOfAnObject(t *testing.T) {
 	box := inspection.Box{X1: 2, Y1: 50, X2: 42, Y2: 70}
 	outlined := inspection.Object{Box: box, Outline: box.Polygon(), Angle: 90}
