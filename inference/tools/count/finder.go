@@ -23,7 +23,7 @@ type finder struct {
 	minContrast, foreignContrast float64 // in grey levels
 	minArea, maxDust             float64 // in square px
 	grey                         levels
-	isUsed                       bool // isUsed is true if a region of the recipe checks the objects.
+	isUsed                       bool // isUsed is true if the recipe checks the objects of all its regions.
 }
 
 // The values of the key `object`.
@@ -88,7 +88,11 @@ func parseFinder(s recipe.Settings) inspection.Tool {
 
 // WithLayout implements inspection.LayoutUser.
 func (f finder) WithLayout(r *inspection.Recipe, tool string) inspection.Checker {
-	f.isUsed = r.Finds(tool)
+	isUnchecked := func(own inspection.Region) bool {
+		checks := func(g inspection.Region) bool { return g.Each != nil && g.Each.Of == own.Name }
+		return own.Tool == tool && !slices.ContainsFunc(r.Regions, checks)
+	}
+	f.isUsed = !slices.ContainsFunc(r.Regions, isUnchecked)
 	return f
 }
 

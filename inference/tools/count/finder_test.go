@@ -218,6 +218,17 @@ func TestAFinderNeedsAnotherCheck(t *testing.T) {
 	if risks := parseWithObjects(t, firstFind).Risks(); len(risks) != 0 {
 		t.Errorf("got the risks %v, want none", risks)
 	}
+	const twoLanes = "{name: a, budget: 1s, image: {size: [200, 120]}, " +
+		"tools: {t: {%s}, check: {model: m, classes: {'*': {reject_at: 0.5}}}}, " +
+		"regions: [{name: near, tool: t, box: [0, 0, 200, 60]}, {name: far, tool: t, box: [0, 60, 200, 120]}, " +
+		"{name: part, tool: check, each: {of: near, max: 9}}]}"
+	r, err := recipe.Parse("a.yaml", fmt.Appendf(nil, twoLanes, firstFind), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if risks := r.Risks(); len(risks) != 1 {
+		t.Errorf("got the risks %v although nothing checks the objects of one lane, want one", risks)
+	}
 	tooltest.WantRefused(t, "count: {find_only: true, max_area_px: 900}", "another check")
 	tooltest.WantRefused(t, "count: {find_only: true, min_area_px: 50, max_dust_px: 60}", "ignored as dust")
 	tooltest.WantRefused(t, "count: {object: dark, min: 1, diameter_px: 40, min_contrast: 9}", "ordinary count")
