@@ -32,7 +32,7 @@ func ClassesOf(regions []RegionResult) (all []RegionClass) {
 		for _, o := range g.Objects {
 			c := RegionClass{Region: g.Name, Tool: g.Tool, Object: o.Number, Box: o.Box, Verdict: o.Verdict}
 			c.Name, c.Number = g.OfObject(o.Number).Class()
-			if c.Name == "" && o.Class != ClassObjectAtBorder { // An object at the border was not inspected.
+			if c.Name == "" {
 				c.Name = o.FinderClass
 				c.ByFinder = true
 			}

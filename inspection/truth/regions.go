@@ -17,7 +17,8 @@ func (f Frame) IsGoodFor(tool string) bool {
 }
 
 // RegionAt returns the smallest of a judgement's regions that contains the centre of b, a box in frame pixels. Regions
-// with a model are preferred, and a region of objects matches only on one of its objects. It returns the zero value if no region matches or b is zero.
+// with a model are preferred, and a region of objects matches only on one of its objects. It returns the zero value if
+// no region matches or b is zero.
 func RegionAt(j inspection.Judgement, b inspection.Box) inspection.RegionResult {
 	centre := inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2}
 	for _, g := range j.Regions {
