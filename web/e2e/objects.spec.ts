@@ -6,7 +6,7 @@ import { audit } from './support/audit.ts'
 import { long } from './support/collection.ts'
 import { auditEditor, expectVerdict, marks, panel, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
-import { beginProduct, Journey, runFolder, saveAndRelease } from './support/journey.ts'
+import { beginProduct, Journey, openTab, runFolder, saveAndRelease } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
 
 test.use({
@@ -128,14 +128,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     await review.button('Done').click()
   })
 
-  await test.step('each wheel has its own verdict', async () => {
-    await job.uncounted(async () => {
-      await expect(review.button(/^good-6/), 'the image stays for its whole wheels').toBeVisible()
-      await review.button(/^bad-7/).click()
-      await expect(verdictsOfObjects(page)).toHaveText([/^2 Anomaly/, '1 Pass', '3 Pass'], long)
-      await expect(marks(page, 'judged')).toHaveCount(3)
-      await auditEditor(review, 'objects-check')
-    })
+  await test.step('the line judges each wheel', async () => {
     await saveAndRelease(page)
     await runFolder(page, next)
     await job.finish({ clicks: 20, numbers: 0 })
@@ -149,6 +142,18 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
       [true, true],
       [true, true, false],
     ])
+    const { items } = await node.get<GetTestSetResponse>('v1/testsets/wheels?page_size=100')
+    const taught = items.filter(({ use }) => use === 'IMAGE_USE_TEACHING')
+    expect(taught, 'the image with the cut wheel stays for its whole wheels').toHaveLength(8)
+  })
+
+  await test.step('the editor shows the verdict of each wheel', async () => {
+    await openTab(page, 'Checks')
+    await expectVerdict(page, 'PASS')
+    await tryFiles(page, next[1])
+    await expect(verdictsOfObjects(page)).toHaveText(['#3 Anomaly', '#1 Pass', '#2 Pass'])
+    await expect(marks(page, 'judged')).toHaveCount(3)
+    await auditEditor(review, 'objects-check')
   })
 })
 
@@ -221,7 +226,6 @@ test('objects get their classes on a sheet of crops, with one key each', async (
   await test.step('the editor names the class of each object', async () => {
     await tryFiles(page, await render(page, node, 'next', { n: 9, kinds }))
     await expectVerdict(page, 'FAIL')
-    await expect(verdictsOfObjects(page)).toHaveText(['3 ring', '1 wheel', '2 star'])
-    await review.screenshot('objects-classes-en')
+    await expect(verdictsOfObjects(page)).toHaveText(['#3 ring', '#1 wheel', '#2 star'])
   })
 })

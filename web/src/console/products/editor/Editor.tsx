@@ -246,7 +246,6 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
   const text = useTexts(texts)
   const objectText = useTexts(objectTexts)
   const { recipe, problems, missing, outdated, response } = useEditing()
-  const idle = idleFinders(recipe)
   const toolsWith = (models: string[]) =>
     toolsOf(recipe)
       .filter((tool) => models.includes(modelOf(recipe, tool)))
@@ -270,7 +269,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
           <NodeText>{inFormTerms(first)}</NodeText>
         </p>
       )}
-      {idle.length > 0 && <p>{objectText.toChoose(idle.join(', '))}</p>}
+      {idleFinders(recipe).length > 0 && <p>{objectText.toChoose}</p>}
       {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (

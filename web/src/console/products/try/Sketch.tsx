@@ -108,7 +108,7 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
           <g key={`${it.region} ${it.number}`} data-mark="judged" className={`verdict-${verdict}`}>
             <Outline points={toPoints(viewport, corners)} />
             <text {...labelFor(verdict === 'PASS' ? 'name' : 'defect', rect)}>
-              {`${it.number} ${saysClass ? builtInLabel(found, t) : t.verdicts[verdict]}`}
+              {`#${it.number} ${saysClass ? builtInLabel(found, t) : t.verdicts[verdict]}`}
             </text>
           </g>
         )

@@ -142,7 +142,7 @@ export const en = {
   arriving: 'Images are still arriving.',
   settings: 'Settings',
   advanced: 'Advanced',
-  advancedResult: 'Advanced: grade, size and speed',
+  advancedResult: 'Advanced: the model and its speed',
   quality: {
     noBadParts: '. Not yet tested with bad parts.',
     missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,

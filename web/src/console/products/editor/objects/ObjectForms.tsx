@@ -151,7 +151,7 @@ export function ObjectVerdicts({ result: { objects } }: { result: RegionResult }
       {listed.map(({ number, verdict, class: found }) => (
         <li key={number} data-verdict={parseVerdict(verdict)}>
           <VerdictBadge verdict={parseVerdict(verdict)}>
-            {`${number} ${found ? builtInLabel(found, t) : t.verdicts[parseVerdict(verdict)]}`}
+            {`#${number} ${found ? builtInLabel(found, t) : t.verdicts[parseVerdict(verdict)]}`}
           </VerdictBadge>
         </li>
       ))}

@@ -5,7 +5,7 @@ export const en = {
   found: (n: number) => `The image shows ${count(n, 'whole object')}.`,
   question: 'What do you want to check on each object?',
   offer: 'Add a check of each object',
-  toChoose: (finders: string) => `Choose what to check on each object of: ${finders}`,
+  toChoose: 'Choose what to check on each object.',
   eachObject: 'each object',
   finds: 'finds the objects',
   objects: 'Objects',

@@ -5,7 +5,7 @@ export const zh: typeof en = {
   found: (n) => `图像中有 ${n} 个完整的物体。`,
   question: '要在每个物体上检查什么？',
   offer: '添加对每个物体的检查项',
-  toChoose: (finders) => `请选择要在每个物体上检查什么：${finders}`,
+  toChoose: '请选择要在每个物体上检查什么。',
   eachObject: '每个物体',
   finds: '查找物体',
   objects: '物体',

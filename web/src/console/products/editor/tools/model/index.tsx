@@ -2,6 +2,7 @@
 import { Trash2 } from 'lucide-react'
 import { useState } from 'react'
 import { parseVerdict } from '../../../../../state/item.ts'
+import { Fold } from '../../../../../ui/Fold.tsx'
 import { Field, Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
@@ -17,7 +18,7 @@ import { texts } from './i18n/index.ts'
 /** Every node has these models for its demos. They know nothing of a plant's own parts, so no check offers them. */
 const sampleModels = ['pcb-pair@1', 'steel@1']
 
-function ModelSettings({ tool, path }: ToolFormProps) {
+function ModelSettings({ tool, path, region }: ToolFormProps) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
   const { edit, recipe, readOnly, models, missing, outdated, template, change, changeText } =
@@ -39,9 +40,23 @@ function ModelSettings({ tool, path }: ToolFormProps) {
   }
   const offered = models.filter(({ ref }) => !sampleModels.includes(`${ref.name}@${ref.version}`))
   const names = [...new Set(offered.map(({ ref }) => ref.name))]
+  const rules = (
+    <>
+      {classes.map((label, i) => (
+        <ClassRule key={i} path={[...path, 'classes', label]} labels={classes} />
+      ))}
+      {!readOnly && (
+        <button className="button-secondary" onClick={addClass}>
+          {text.addClass}
+        </button>
+      )}
+    </>
+  )
   return (
     <>
-      {isMissing && canTeach && <Note tone="warning">{text.needsTeaching}</Note>}
+      {isMissing && canTeach && (
+        <Note tone="warning">{region?.finder ? text.needsObjects : text.needsTeaching}</Note>
+      )}
       {outdated.includes(name) && <Note tone="warning">{editorText.outdated}</Note>}
       {!readOnly && (
         <div className="button-row">
@@ -75,14 +90,7 @@ function ModelSettings({ tool, path }: ToolFormProps) {
           {text.upload}
         </a>
       )}
-      {classes.map((label, i) => (
-        <ClassRule key={i} path={[...path, 'classes', label]} labels={classes} />
-      ))}
-      {!readOnly && (
-        <button className="button-secondary" onClick={addClass}>
-          {text.addClass}
-        </button>
-      )}
+      {region?.finder && canTeach ? <Fold title={text.rules}>{rules}</Fold> : rules}
       {teaching && (
         <TeachDialog tool={tool} shownKey={template.key} onClose={() => setTeaching(false)} />
       )}
