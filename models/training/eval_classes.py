@@ -165,7 +165,7 @@ def teach_draw(home, taught, faults, grade, counts):
         response = responses[name] = teach(home, name, classes, grade, "--classes", "--pass=" + ",".join(classes))
         counts["size", name][size_of(response)] += 1
         counts["parts", name].update(response["classes"]["parts"])
-        counts["background", name][bool(response["classes"].get("backgroundDiffers"))] += 1
+        counts["background", name][bool(response["classes"]["background_differs"])] += 1
     # Taking the size that teaching chose for all nine classes halves the time of the suite.
     cola = responses["cola"]["report"]
     side = round(math.sqrt(cola["width"] * cola["height"]) / 128) * 128
