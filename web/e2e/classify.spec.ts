@@ -165,6 +165,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     for (const crop of firstRows) await expect(crop).not.toHaveAttribute('width', '1')
     await audit(review, 'classify-examples')
     await teach(review)
+    await expect(dialog(page)).toContainText('Different parts seen:')
     await review.button(/^No cap → No cap/).click()
     await expect(tiles(page).first()).toContainText('No-cap-')
     await expect(tiles(page).filter({ hasNotText: 'No cap' })).toHaveCount(0)

@@ -20,7 +20,7 @@ type sortMetrics struct {
 
 // isClassifier reports whether a model's labels are those of a taught classifier.
 func isClassifier(labels []string) bool {
-	return len(labels) > 0 && labels[len(labels)-1] == inspection.ClassUnsure
+	return slices.Contains(labels, inspection.ClassUnsure)
 }
 
 // evalClassifier compares the recorded class of each region with the name of its image's folder.

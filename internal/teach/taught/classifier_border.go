@@ -18,16 +18,16 @@ const (
 	borderCell = Stride / 2
 	// textureGain is the weight of a cell's texture, so that the texture counts as much as the three colour channels.
 	textureGain = 3
-	// The borders are scaled as if they varied by at least minBorderDeviation grey levels. A smaller difference between
-	// two classes thus gives no clear answer.
-	minBorderDeviation = 2
+	// The mean borders of two classes must differ by minBorderDifference grey levels somewhere. A part's faint reflection
+	// on the ground stays below that.
+	minBorderDifference = 4
 	// The border tells two classes apart if it gives minBorderShare of each class's examples their class, and if that
 	// share lies minBorderSigmas standard deviations above guessing. That takes at least six parts in all.
 	minBorderShare  = 0.8
 	minBorderSigmas = 2.4
 	// The border is background if the two classes' edges differ minInsideRatio times as much inside it as on it.
 	minInsideRatio = 2.75
-	// strongestCells is the number of cells, inside the border and on it, whose edges are compared.
+	// strongestCells is the number of cells that are averaged wherever the strongest difference counts.
 	strongestCells = 3
 )
 
@@ -44,7 +44,8 @@ func (s *Classifier) BackgroundPairs(images []*image.NRGBA) (pairs [][2]int, _ e
 	}
 	for b, second := range byClass {
 		for a, first := range byClass[:b] {
-			if !liesInside(pick(images, first), pick(images, second)) {
+			if !differVisibly(pick(borders, first), pick(borders, second)) ||
+				!liesInside(pick(images, first), pick(images, second)) {
 				continue
 			}
 			both := slices.Concat(first, second)
@@ -60,22 +61,35 @@ func (s *Classifier) BackgroundPairs(images []*image.NRGBA) (pairs [][2]int, _ e
 	return pairs, nil
 }
 
+func meanBorder(borders [][]float64) []float64 {
+	mean := make([]float64, len(borders[0]))
+	for _, border := range borders {
+		floats.AddScaled(mean, 1/float64(len(borders)), border)
+	}
+	return mean
+}
+
+// differVisibly reports whether the mean borders of two classes differ by minBorderDifference.
+func differVisibly(first, second [][]float64) bool {
+	differences := meanBorder(first)
+	for i, other := range meanBorder(second) {
+		differences[i] = math.Abs(differences[i] - other)
+	}
+	return meanOfLargest(differences, strongestCells) >= minBorderDifference
+}
+
 // borderTellsApart reports whether a regression on the borders gives the held-out examples of two classes their class.
 // Classes with very few parts could be told apart by chance, so the result is false for them.
 func (s *Classifier) borderTellsApart(borders [][]float64, examples []SortExample) (bool, error) {
 	n := len(borders)
-	mean := make([]float64, len(borders[0]))
-	for _, border := range borders {
-		floats.AddScaled(mean, 1/float64(n), border)
-	}
+	mean := meanBorder(borders)
 	centred := mat.NewDense(n, len(mean), nil)
 	for i, border := range borders {
 		floats.SubTo(centred.RawRowView(i), border, mean)
 	}
 	var gram mat.SymDense
 	gram.SymOuterK(1, centred)
-	variance := max(gram.Trace()/float64(n), minBorderDeviation*minBorderDeviation*float64(len(mean)))
-	gram.ScaleSym(1/variance, &gram)
+	gram.ScaleSym(float64(n)/gram.Trace(), &gram)
 	r, err := crossValidate(&gram, examples, s.classes)
 	if err != nil {
 		return false, err

@@ -17,14 +17,30 @@ import (
 // writeCaps writes four images of a coloured cap on a dark belt into a folder.
 func writeCaps(t *testing.T, dir string, colour color.RGBA) {
 	t.Helper()
+	writeCapsOn(t, dir, colour, color.Gray{Y: 40})
+}
+
+func writeCapsOn(t *testing.T, dir string, colour, belt color.Color) {
+	t.Helper()
 	for i := range 4 {
 		im := image.NewRGBA(image.Rect(0, 0, 128, 128))
-		draw.Draw(im, im.Rect, image.NewUniform(color.Gray{Y: 40}), image.Point{}, draw.Src)
+		draw.Draw(im, im.Rect, image.NewUniform(belt), image.Point{}, draw.Src)
 		draw.Draw(im, image.Rect(30+i, 30, 90+i, 90), image.NewUniform(colour), image.Point{}, draw.Src)
 		var data bytes.Buffer
 		testutil.NoError(t, png.Encode(&data, im))
 		testutil.WriteFile(t, filepath.Join(dir, fmt.Sprintf("%s-%d.png", filepath.Base(dir), i)), data.Bytes())
 	}
+}
+
+func TestTeachingSaysFirstThatTheBackgroundGivesTheClassAway(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewEmptyChildNode(t).Start()
+	caps := t.TempDir()
+	writeCaps(t, filepath.Join(caps, "red"), color.RGBA{200, 40, 40, 255})
+	writeCapsOn(t, filepath.Join(caps, "green"), color.RGBA{40, 160, 40, 255}, color.Gray{Y: 55})
+	out := n.Teach("--name=caps", "--classes", "--pass=red", caps)
+	before, _, _ := strings.Cut(out, "SORTED AS")
+	testutil.WantText(t, before, "Warning: the background alone tells green from red", "in turn")
 }
 
 const halvesRecipe = `name: halves

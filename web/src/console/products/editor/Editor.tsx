@@ -151,7 +151,7 @@ export function Editor(props: Props) {
   }
   const isTaught = (model: string) =>
     models.some(
-      (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.at(-1) === 'unsure'),
+      (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.includes('unsure')),
     )
   const editing: Editing = {
     isDirty,
