@@ -340,7 +340,6 @@ export const en = (part: string) => ({
   classPasses: 'Passes',
   classFails: 'Fails',
   noneOfThese: 'None of these',
-  example: 'An example of this class',
   givenClass: (name: string) => `Class given: ${name}`,
   spotCheck: 'Spot check',
   spotCheckHint:

@@ -321,7 +321,6 @@ export const zh = (part: string): Texts => ({
   classPasses: '合格',
   classFails: '不合格',
   noneOfThese: '都不是',
-  example: '此类别的示例',
   givenClass: (name) => `已指定类别：${name}`,
   spotCheck: '抽检',
   spotCheckHint: '抽检：模型判定此工件合格，工件未被拦下。它是良品（⇧F）还是不良品（⇧D）？',

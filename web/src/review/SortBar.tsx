@@ -92,8 +92,7 @@ export function SortBar({ item, defect, choices, onCommand }: Props) {
 
 /** A class has no example if its model version has been removed. */
 function Example({ url }: { url: string }) {
-  const { t } = useApp()
   const [failed, setFailed] = useState(false)
   if (failed) return null
-  return <QueuedImage lazy src={url} alt="" title={t.example} onError={() => setFailed(true)} />
+  return <QueuedImage lazy src={url} alt="" onError={() => setFailed(true)} />
 }
