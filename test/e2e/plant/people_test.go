@@ -323,6 +323,22 @@ func (c *cell) rollBack(op operation) {
 	}
 }
 
+// confirmTools does what the node asks for if a finder's grey levels were set with another camera. It confirms the
+// recipe's tools with run r, which shows a good part.
+func (c *cell) confirmTools(r *run) {
+	if !c.plant.isWell() {
+		return
+	}
+	c.await("an image is stored or given up", func() error {
+		if c.result(r).GetImage().GetState() == assayv1.ImageState_IMAGE_STATE_PENDING {
+			return fmt.Errorf("the image of %s is pending", r.id)
+		}
+		return nil
+	})
+	request := &assayv1.ConfirmToolsRequest{Result: r.id, By: engineer}
+	call(c, operation{}, assayv1.NewBindingServiceClient, assayv1.BindingServiceClient.ConfirmTools, request)
+}
+
 func (c *cell) enterSetup(op operation) { c.setMode(op, assayv1.StationMode_STATION_MODE_SETUP) }
 
 func (c *cell) goLive(op operation) { c.setMode(op, assayv1.StationMode_STATION_MODE_PRODUCTION) }

@@ -165,6 +165,9 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	p := c.plant
 	r := &run{look: l, station: s, serial: serial, inSetup: s.inSetup}
 	answer := c.send(r)
+	if answer.Recorded && answer.Judgement.Reason == inspection.ReasonUnconfirmed && l == (look{}) {
+		defer c.confirmTools(r)
+	}
 	s.hasChangedNode = s.hasChangedNode || r.node == nil || s.lastNode != nil && r.node != s.lastNode
 	s.lastNode = cmp.Or(r.node, s.lastNode)
 	isJudged := answer.Recorded && (r.toldPass || answer.Effective.Reason == inspection.ReasonDefect)
