@@ -92,7 +92,8 @@ func recolourWheel(p photo, factors [3]float64) tooltest.Frame {
 func TestEverydayFinderOnBurntWheels(t *testing.T) {
 	template := colourPhotos(t, "teach/fryum/train/good/000.jpg", 1)[0]
 	tool := must(template.Propose(t, wholeImage(template), firstFinder))
-	for _, factors := range [][3]float64{{0.1, 0.1, 0.1}, {0.3, 0.3, 0.3}, {0.45, 0.3, 0.2}, {0.5, 0.5, 0.5}, {0.7, 0.5, 0.4}} {
+	burns := [][3]float64{{0.1, 0.1, 0.1}, {0.3, 0.3, 0.3}, {0.45, 0.3, 0.2}, {0.5, 0.5, 0.5}, {0.7, 0.5, 0.4}}
+	for _, factors := range burns {
 		passed := 0
 		for _, p := range colourPhotos(t, "teach/fryum/test/good/00*", 10) {
 			if recolourWheel(p, factors).Judge(t, wholeImage(p), tool).Verdict == inspection.Pass {

@@ -25,8 +25,8 @@ type contrastMap struct {
 	brighter, darker, either *image.Gray
 }
 
-// contrastMapOf reduces a region by about the factor `step`, and subtracts its background. All differences are scaled to
-// the light in which the background has the grey level `light`. If light is 0, the light at the region's centre is used.
+// contrastMapOf reduces a region by about the factor `step`, and subtracts its background. The differences are scaled
+// to the light in which the background has the grey level `light`, or to the light at the centre if `light` is 0.
 func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
 	frame, pose := crop.Frame()
 	area := crop.Region().Rect()
@@ -54,7 +54,7 @@ func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
 	return m
 }
 
-// sample returns the cells, with the frame's order of channels. Each cell is the mean of n x n pixels, where n is 1 or 2.
+// sample returns the cells, in the frame's channel order. Each cell is the mean of n x n pixels, where n is 1 or 2.
 func (m *contrastMap) sample(frame *inspection.Pixels, n int) *vision.Raster {
 	cells := &vision.Raster{W: m.size.X, H: m.size.Y, Channels: 3, RGB: !frame.BGR}
 	cells.Pix = make([]byte, 3*cells.W*cells.H)

@@ -122,7 +122,7 @@ func (f finder) Run(crop inspection.Crop) (any, error) {
 	}
 	m := f.contrastMap(crop)
 	found := f.find(m)
-	// A lamp that has failed, or a sheet that covers the belt, is fitted as the background and looks like an empty belt.
+	// A failed lamp, or a sheet that covers the belt, is fitted as the background and looks like an empty belt.
 	if len(found.objects) == 0 && !f.recognises(m.background) {
 		return census{refusal: inspection.Problemf("BACKGROUND_CHANGED",
 			"no object was found, and the background does not look as it did in the template: "+
@@ -220,8 +220,8 @@ func (f finder) joinPieces(m *contrastMap, solid vision.Region) []vision.Region 
 	return vision.Union(solid, bridges).FillUp().Components()
 }
 
-// addForeignBlobs adds what stands out from the background in another way than the objects do, such as a burnt part on a
-// belt that is darker than a good part. The mask `seen` contains the blobs that have been reported already.
+// addForeignBlobs adds what stands out from the background in another way than the objects do, such as a burnt part on
+// a belt that is darker than a good part. The mask `seen` contains the blobs that have been reported already.
 //
 // Shadows stand out too. A soft shadow has no edge. A hard shadow touches its object, and is thinner than an object.
 func (f finder) addForeignBlobs(found *census, m *contrastMap, smooth *image.Gray, seen, material vision.Region) {

@@ -194,7 +194,7 @@ func (c *cut) sort(m *contrastMap, blobs []vision.Region, border vision.Region) 
 	return vision.Union(blobs[:c.objects]...)
 }
 
-// bestCut returns the threshold in the middle of those that are nearly the best and that agree on the number of objects,
+// bestCut returns the threshold in the middle of those that are nearly the best and agree on the number of objects,
 // so that the light may change in both directions. It prefers bright or dark objects to both kinds at once, because
 // shadows and burnt parts are then told from the objects more often.
 func bestCut(cuts []cut) (_ cut, isFound bool) {
