@@ -151,7 +151,7 @@ export function Editor(props: Props) {
   }
   const isTaught = (model: string) =>
     models.some(
-      (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.at(-1) === 'unsure'),
+      (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.includes('unsure')),
     )
   const editing: Editing = {
     isDirty,
@@ -246,7 +246,6 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
   const text = useTexts(texts)
   const objectText = useTexts(objectTexts)
   const { recipe, problems, missing, outdated, response } = useEditing()
-  const idle = idleFinders(recipe)
   const toolsWith = (models: string[]) =>
     toolsOf(recipe)
       .filter((tool) => models.includes(modelOf(recipe, tool)))
@@ -270,7 +269,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
           <NodeText>{inFormTerms(first)}</NodeText>
         </p>
       )}
-      {idle.length > 0 && <p>{objectText.toChoose(idle.join(', '))}</p>}
+      {idleFinders(recipe).length > 0 && <p>{objectText.toChoose}</p>}
       {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (
