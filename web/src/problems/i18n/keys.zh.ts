@@ -10,7 +10,7 @@ export const keys: typeof en = {
   unsure: '不确定时的判定',
   demand: '此处必须是的类别',
   each: '每个物体',
-  of: '查找区域',
+  of: '查找物体的检查项',
   margin_px: '边距',
   size_px: '裁剪的最小尺寸',
   upright: '转正',

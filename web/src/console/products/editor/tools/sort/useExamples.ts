@@ -264,8 +264,9 @@ export function useExamples(tool: string) {
             body: { ...body, items: [id] },
           })
         }
-        if (done.leftOut.length === singly.length)
+        if (done.leftOut.length === singly.length) {
           leftOut.push(...(await confirmGood(images[0], reason)))
+        }
         for (const image of images) markSent(image, collection.itemOf(image))
       }
     }

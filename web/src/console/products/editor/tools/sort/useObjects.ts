@@ -47,10 +47,8 @@ export function useObjects() {
   const { recipe, collection } = editing
   const { images } = collection
   const finders = findersOf(recipe)
-  const known = useMemo(
-    () => new WeakMap<StripImage, ImageObjects>(),
-    [findersAlone(recipe, finders)],
-  )
+  const settings = findersAlone(recipe, finders)
+  const known = useMemo(() => new WeakMap<StripImage, ImageObjects>(), [settings])
   const [, setCount] = useState(0)
   const work = async (signal: AbortSignal) => {
     for (const image of images.filter((it) => !known.has(it))) {

@@ -71,7 +71,7 @@ export const zh: typeof en = {
   backgroundDiffers: (pairs) =>
     `仅凭背景就能区分${pairs.map((it) => `“${it.first}”和“${it.second}”`).join('、')}，因此检查可能依据背景而不是工件作出判断。请在相同位置和光照下交替拍摄各类别，或让框更贴近工件。`,
   unseen: (name, regions, more) =>
-    `“${name}”在 ${regions.join('、')}${more > 0 ? ` 及另外 ${more} 个区域` : ''} 必须判为不合格，但没有它位于该处的示例，因此它在该处可能被判为合格。请添加它位于该处的图像。`,
+    `“${name}”在 ${regions.join('、')}${more > 0 ? ` 及另外 ${more} 个方框` : ''} 必须判为不合格，但没有它位于该处的示例，因此它在该处可能被判为合格。请添加它位于该处的图像。`,
   parts: (counts) =>
     `示教所见的不同工件：${counts.map(([name, n]) => `“${name}”${n} 个`).join('，')}。`,
   fewParts: (n) => `看起来相同的图像算作一个工件。每个类别有 ${n} 个工件时，不确定的新工件会更少。`,
