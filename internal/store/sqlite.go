@@ -33,9 +33,6 @@ const checkpointPages = 4_096_000 / pageSize
 func dsn(path string, cfg Config, readOnly bool) string {
 	q := url.Values{}
 	q.Set("_busy_timeout", fmt.Sprint(cfg.BusyTimeout.Milliseconds()))
-	// page_size must come before auto_vacuum, which writes the first page, after which the size cannot change. The
-	// driver would run separate pragmas in the wrong order, so pass both as one value.
-	q.Add("_pragma", fmt.Sprintf("page_size(%d); PRAGMA auto_vacuum(INCREMENTAL)", pageSize))
 	q.Set("_journal_mode", "WAL")
 	q.Set("_synchronous", "FULL")
 	q.Set("_foreign_keys", "on")
@@ -46,6 +43,10 @@ func dsn(path string, cfg Config, readOnly bool) string {
 	if readOnly {
 		q.Set("_query_only", "on")
 	} else {
+		// page_size must come before auto_vacuum, which writes the first page, after which the size cannot change. The
+		// driver would run separate pragmas in the wrong order, so pass both as one value. A reader must not set
+		// auto_vacuum, because it would then wait for the write lock each time that it opens a connection.
+		q.Add("_pragma", fmt.Sprintf("page_size(%d); PRAGMA auto_vacuum(INCREMENTAL)", pageSize))
 		q.Set("_txlock", "immediate")
 		q.Add("_pragma", fmt.Sprintf("wal_autocheckpoint(%d)", checkpointPages))
 		// Use a 32 MiB cache, because each commit touches a page of every index.

@@ -19,12 +19,19 @@ from taught_node import ASSAYD, BIN, ROOT, ChildNode, Client, make_serials_uniqu
 MAX_AUROC_LOSS = 5
 BELT = (1900, 1300)
 
+FINDER_RECIPE = """name: template
+budget: 10m
+image: {size: [1900, 1300]}
+tools: {find: {count: {find_only: true}}}
+regions: [{name: belt, tool: find, box: [0, 0, 1900, 1300]}]
+"""
+
 WHEELS_RECIPE = """name: loose
 budget: 10m
 report_at: 0.1
 image: {size: [1900, 1300]}
 tools:
-  find: {count: {find_only: true, object: bright, min_area_px: 20000}}
+  find: {count: FINDER}
   surface: {model: loose, classes: {"*": {review_at: 0.5}}}
 regions:
   - {name: belt, tool: find, box: [0, 0, 1900, 1300]}
@@ -79,8 +86,8 @@ RODS = {
 }
 
 
-def assay(child, *command):
-    return run(BIN / "assay", "--addr", child.grpc, *command)
+def assay(child, *command, accepted=(0,)):
+    return run(BIN / "assay", "--addr", child.grpc, *command, accepted=accepted)
 
 
 def save(folder, images):
@@ -129,12 +136,27 @@ def sector(wheel, degrees, start):
 def inspect(child, recipe, folder):
     """Returns each image's verdict and highest score. An image that could not be judged has the score 1."""
     make_serials_unique(folder)
-    out = assay(child, "stream", "--json", "--budget=10m", "-r", recipe, folder)
+    # The exit status 3 says that a frame was refused, for example because its part could not be located.
+    out = assay(child, "stream", "--json", "--budget=10m", "-r", recipe, folder, accepted=(0, 3))
     answers = sorted(map(json.loads, out.splitlines()[:-1]), key=lambda a: a["serial"])
     if re.search("DEADLINE|NOT_READY|OVERLOADED", out):
         sys.exit(f"The node has not judged every image:\n{out}")
     scores = [1 if a["verdict"] == "UNDETERMINED" else Client(child).score(a) for a in answers]
     return np.array([a["verdict"] for a in answers]), np.array(scores)
+
+
+def wheels_recipe(child, template, temp):
+    """Returns the recipe with the finder that the editor proposes for an image of good wheels."""
+    (temp / "template").mkdir()
+    save(temp / "template/good", [template])
+    assay(child, "testsets", "add", "template", temp / "template", "--use=teaching")
+    client = Client(child)
+    [item] = client.call("testsets/template")["items"]
+    request = {"edited": {"yaml": FINDER_RECIPE}, "test_set": "template", "item": item["id"], "propose": True}
+    proposal = json.loads(client.call("try", request)["sketches"][0]["proposal"])
+    finder = json.dumps({key: value for key, value in proposal.items() if value is not None})
+    print(f"The proposed finder: {finder}")
+    return WHEELS_RECIPE.replace("FINDER", finder)
 
 
 def measure_wheels(child, data, temp, grade, with_control):
@@ -149,8 +171,8 @@ def measure_wheels(child, data, temp, grade, with_control):
 
     taught, good, bad = photos("train/good", 60), photos("test/good", 78), photos("test/defect", 16)
     belt = cv2.copyMakeBorder(taught[0][:, :200], 0, 600, 0, 1700, cv2.BORDER_REFLECT)
-    (temp / "loose.yaml").write_text(WHEELS_RECIPE)
     frames = [scatter(belt, map(cut_out, taught[3 * i : 3 * i + 3]), i) for i in range(20)]
+    (temp / "loose.yaml").write_text(wheels_recipe(child, frames[0], temp))
     teach("--recipe", temp / "loose.yaml", save(temp / "taught", frames))
 
     wheels = [cut_out(photo) for photo in good + bad]

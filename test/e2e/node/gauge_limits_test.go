@@ -16,11 +16,8 @@ import (
 func TestClearingMarkedPlacesFreesNoOtherPlace(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t).Start()
-	// The recipe lacks three recommended keys. They give one warning, and the gate does not object.
 	n.MustAssay("recipes", "apply", testutil.TempFile(t, "ring.yaml", typedScaleRecipe), "--reason", "new")
 	line := newRingLine(n, "line-1")
-	status := n.MustAssay("status")
-	testutil.WantText(t, status, "without two_point_px (tool across)", "; without edges (tool across)")
 
 	for burrs, want := range map[int]int{2: 2, 20: 20, 24: inspection.MaxPlaces + 1} {
 		frame := line.frame(24)

@@ -305,6 +305,11 @@ func (c *cell) audit(runs []*run) {
 		if !r.isCertain && !r.toldPass {
 			continue
 		}
+		// A node that was cut off may have passed a repeated frame, which a node that knew of the setup mode has
+		// recorded too. The record then keeps it as a setup frame, which belongs to no part and so frees none.
+		if r.inSetup && c.result(r).GetSimulated() {
+			continue
+		}
 		const promise = "each confirmed frame stays a part in the record"
 		c.await(promise, func() error {
 			parts := assayv1.NewPartServiceClient(c.plant.nodes[c.home].conn)

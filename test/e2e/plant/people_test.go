@@ -249,7 +249,8 @@ func (c *cell) order(op operation, next *recipe) {
 
 func (c *cell) changeLimit(op operation) {
 	r := c.stations[op.station].recipe
-	c.release(op, r, revision{isStrict: !r.active.isStrict, view: r.active.view, edit: int(r.number)})
+	edit := int(r.number % 1000) // A restore makes the number jump to millions, which would give an invalid threshold.
+	c.release(op, r, revision{isStrict: !r.active.isStrict, view: r.active.view, edit: edit})
 }
 
 func (c *cell) renameView(op operation) {
