@@ -43,7 +43,8 @@ func (f *toolFrame) runObjects(ctx context.Context) {
 		tasks = append(tasks, own...)
 	}
 	groups := groupTasks(tasks, f.opts)
-	defer reserveGroups(groups)()
+	release := reserveGroups(groups)
+	defer release()
 	f.regions = append(f.regions, tasks...)
 	f.groups = append(f.groups, groups...)
 	f.runGroups(ctx, groups)

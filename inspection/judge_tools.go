@@ -10,15 +10,7 @@ import (
 // evaluateTools judges each region of the image from the output of the region's tool.
 func (c *evaluation) evaluateTools(o Observation) {
 	regions := c.recipe.ToolRegions(c.view)
-	if len(regions) == 0 {
-		p := Problemf(CauseUnknownView,
-			"no tool checks view %q: correct the frame's view, or give it a region", c.view)
-		c.refuseFor(ReasonReference, p.With("view", c.view))
-	} else if !c.recipe.knowsView(c.view) {
-		p := Problemf(CauseUnknownView, "the tools differ by view, and the recipe does not name view %q: "+
-			"correct the frame's view, or add it to views", c.view)
-		c.refuseFor(ReasonReference, p.With("view", c.view))
-	}
+	c.checkView(regions)
 	if c.recipe.Reference.Align.Locates() && (c.facts == nil || c.facts.Pose == nil) {
 		// The part was not located, so its regions cannot be placed. checkImageFacts has already recorded the problem.
 		return
@@ -70,6 +62,19 @@ func (c *evaluation) evaluateTools(o Observation) {
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)
 	c.putNamedFaultsFirst(regions)
+}
+
+// checkView keeps the frame from passing if the recipe does not say how to check its view, which has these regions.
+func (c *evaluation) checkView(regions []Region) {
+	if len(regions) == 0 {
+		p := Problemf(CauseUnknownView,
+			"no tool checks view %q: correct the frame's view, or give it a region", c.view)
+		c.refuseFor(ReasonReference, p.With("view", c.view))
+	} else if !c.recipe.knowsView(c.view) {
+		p := Problemf(CauseUnknownView, "the tools differ by view, and the recipe does not name view %q: "+
+			"correct the frame's view, or add it to views", c.view)
+		c.refuseFor(ReasonReference, p.With("view", c.view))
+	}
 }
 
 // forRegion returns an empty evaluation for one region of the same frame.

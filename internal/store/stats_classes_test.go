@@ -66,15 +66,22 @@ func classesAreCounted(t *testing.T, a, b *store.Store) {
 
 	record(t, a, crate(1, "banana", "banana", "cherry"), unsure, dark)
 	record(t, b, loose, crate(1, "banana", "banana", "cherry")) // The first frame was sent to both nodes.
-	want("loose", map[string]stats.ClassCounts{"banana": {1, 1}, "cherry": {1, 1}})
-	want("", map[string]stats.ClassCounts{"banana": {3, 2}, "cherry": {2, 2}, "unsure": {1, 1}})
+	want("loose", map[string]stats.ClassCounts{"banana": {Regions: 1, Images: 1}, "cherry": {Regions: 1, Images: 1}})
+	want(
+		"",
+		map[string]stats.ClassCounts{
+			"banana": {Regions: 3, Images: 2},
+			"cherry": {Regions: 2, Images: 2},
+			"unsure": {Regions: 1, Images: 1},
+		},
+	)
 
 	given := inspection.Disposition{ID: "d", Kind: inspection.FalseCall, DefectID: 1, Operator: "ann"}
 	given.Class = "cherry"
 	given.ClassNumber = 2
 	_, err := b.Dispose(t.Context(), unsure.Key.ID(), given)
 	noError(t, err)
-	want("", map[string]stats.ClassCounts{"banana": {3, 2}, "cherry": {3, 3}})
+	want("", map[string]stats.ClassCounts{"banana": {Regions: 3, Images: 2}, "cherry": {Regions: 3, Images: 3}})
 }
 
 func TestClassesAreCounted(t *testing.T)            { onOneNode(t, classesAreCounted) }

@@ -37,7 +37,6 @@ type Update struct {
 }
 
 func (u Update) validate(items int) error {
-	isEmpty := func(b inspection.Box) bool { return !(b.W() > 0 && b.H() > 0) || math.IsInf(b.W()*b.H(), 0) }
 	classes := len(u.Classes) + len(u.Objects)
 	switch {
 	case len(u.Objects) > 0 && items != 1, len(u.Objects) > maxLabels:
@@ -52,7 +51,13 @@ func (u Update) validate(items int) error {
 	case u.Truth == "" && u.Use == "" && !u.SetBoxes && classes == 0, len(u.Boxes) > 0 && !u.SetBoxes:
 		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
-	case len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty):
+	}
+	return u.validateBoxes()
+}
+
+func (u Update) validateBoxes() error {
+	isEmpty := func(b inspection.Box) bool { return !(b.W() > 0 && b.H() > 0) || math.IsInf(b.W()*b.H(), 0) }
+	if len(u.Boxes) > maxBoxes || slices.ContainsFunc(u.Boxes, isEmpty) {
 		return fmt.Errorf("%w: the boxes are not valid: give at most %d, each with x1 < x2 and y1 < y2",
 			inspection.ErrInvalid, maxBoxes)
 	}

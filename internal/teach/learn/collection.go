@@ -68,16 +68,8 @@ func (c choice) regions(it inspection.TestItem, r *inspection.Recipe, model stri
 	return regionsOf(r, model, it.Frame.View)
 }
 
-// withCollection chooses the images of a request from `given`, which belong to the collection of recipe r. It takes the
-// images for teaching, those that a version in `earlier` has learned, and the decisions if the request asks for them.
-// The notes name what is left out.
-func (s *Service) withCollection(
-	ctx context.Context,
-	r *inspection.Recipe,
-	req *Request,
-	given []inspection.TestItem,
-	earlier []*models.Model,
-) (notes []string, err error) {
+// choiceAfter returns a choice that knows what the earlier versions of a model have learned.
+func (s *Service) choiceAfter(earlier []*models.Model) choice {
 	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
 	c.learnedObjects = map[inspection.ResultID][]inspection.Box{}
 	for _, m := range earlier {
@@ -93,6 +85,20 @@ func (s *Service) withCollection(
 			}
 		}
 	}
+	return c
+}
+
+// withCollection chooses the images of a request from `given`, which belong to the collection of recipe r. It takes the
+// images for teaching, those that a version in `earlier` has learned, and the decisions if the request asks for them.
+// The notes name what is left out.
+func (s *Service) withCollection(
+	ctx context.Context,
+	r *inspection.Recipe,
+	req *Request,
+	given []inspection.TestItem,
+	earlier []*models.Model,
+) (notes []string, err error) {
+	c := s.choiceAfter(earlier)
 	isClassifier := classesOf(r, req.Name) != nil
 	wanted := slices.DeleteFunc(slices.Clone(given), func(it inspection.TestItem) bool {
 		// A recipe is tested on the decisions that it inherits from its predecessor, but is not taught from them.

@@ -54,13 +54,9 @@ func MatchShare(
 	tool, _ := r.SplitClassKey(c.Class)
 	model := r.Tool(tool).Model
 	scored, flagged := flaggedBy(model, r, report, c)
-	var good, cleared, waiting, passed, collected partCount
-	stoppedCollected := 0
+	var good, cleared, waiting, passed, collected, stoppedCollected partCount
 	for _, p := range scored {
-		one := partCount{parts: 1}
-		if flagged[p.ID] {
-			one.flagged = 1
-		}
+		one := onePart(flagged[p.ID])
 		_, inCollection := report.Sources[p.ID]
 		switch isGood := p.Truth == inspection.TruthGood; {
 		case !isGood && p.Truth != inspection.TruthUndecided:
@@ -76,9 +72,7 @@ func MatchShare(
 			good.add(one, 1)
 		case unconfirmed[p.ID]:
 			collected.add(one, 1)
-			if report.Stopped[p.ID] {
-				stoppedCollected++
-			}
+			stoppedCollected.add(onePart(report.Stopped[p.ID]), 1)
 		case report.Stopped[p.ID]:
 			waiting.add(one, 1)
 		default:
@@ -89,7 +83,7 @@ func MatchShare(
 	if good.add(cleared, 1); good.parts < teach.MinLineParts {
 		good.add(waiting, 1)
 		good.add(passed, 1)
-		matched.Undecided = int(waiting.parts) + stoppedCollected
+		matched.Undecided = int(waiting.parts + stoppedCollected.flagged)
 	} else if cleared.parts > 0 {
 		good.add(passed, cleared.parts/(cleared.parts+waiting.parts))
 	}
@@ -139,4 +133,12 @@ func fractionOfRuns(model inspection.ModelSelector, r *inspection.Recipe) float6
 		return r.Tools[g.Tool].Model != model
 	})
 	return float64(teach.RunsPerPart(&own)) / float64(teach.RunsPerPart(r))
+}
+
+// onePart returns the count of a single part.
+func onePart(isFlagged bool) partCount {
+	if isFlagged {
+		return partCount{parts: 1, flagged: 1}
+	}
+	return partCount{parts: 1}
 }
