@@ -14,7 +14,10 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
+// The charts of 0.4.0 and of today run the same program in this test. They get the same image tag, because the chart
+// refuses a rolling update to another minor version.
 const mainPoolValues = recipeValues + `
+image: {tag: 0.5.0}
 antiAffinity: preferred
 minReadySeconds: 1
 resources: {requests: {cpu: 500m}}

@@ -171,6 +171,7 @@ func (f fixture) setUpPlant() {
 	apply(plateRecipe+"keep: {reduced: true}\n", "--base", "1")
 	apply(checkedRecipe)
 	f.setUpTools()
+	f.setUpObjects()
 	for station, recipe := range map[string]string{"aoi": "plate", "final": "checked", "spare": "plate"} {
 		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe,
 			"--lot", "LOT-1", "--expiry", "2029-01-31")
@@ -185,6 +186,8 @@ func (f fixture) tellStory(beginOutage func()) {
 	f.setUpPlant()
 	f.judgeToolSamples("FIRST-")
 	f.judgeBottles("FIRST-")
+	f.correctCapClass("FIRST-WRONG-CAP")
+	f.judgeObjects("FIRST-")
 	spare := f.camera("spare")
 	f.Judge(spare, plate("IN-SETUP", noSpot))
 	testutil.CloseCamera(f.t, spare)
@@ -302,6 +305,7 @@ func (f fixture) recordAnswers() {
 		"/v1/testsets/cover",
 		"/v1/recipes/cover/releases",
 		"/v1/stats?by=reason&" + period,
+		"/v1/stats?by=part_class&" + period,
 	}
 	formats := map[inspection.ImageFormat]bool{}
 	for _, r := range f.ListResults(inspection.Query{}) {

@@ -70,6 +70,7 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.convertGauge()
 				f.judgeToolSamples("UPGRADED-")
 				f.judgeBottles("UPGRADED-")
+				f.judgeObjects("UPGRADED-")
 			})
 		}
 		t.Run(filepath.Base(release)+"/backup", func(t *testing.T) {

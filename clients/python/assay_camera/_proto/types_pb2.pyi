@@ -94,7 +94,7 @@ class Box(_message.Message):
     def __init__(self, x1: _Optional[float] = ..., y1: _Optional[float] = ..., x2: _Optional[float] = ..., y2: _Optional[float] = ...) -> None: ...
 
 class Defect(_message.Message):
-    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon", "value", "cell")
+    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon", "value", "cell", "object")
     ID_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
     CODE_FIELD_NUMBER: _ClassVar[int]
@@ -113,6 +113,7 @@ class Defect(_message.Message):
     POLYGON_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     CELL_FIELD_NUMBER: _ClassVar[int]
+    OBJECT_FIELD_NUMBER: _ClassVar[int]
     id: int
     code: str
     severity: int
@@ -130,7 +131,8 @@ class Defect(_message.Message):
     polygon: _containers.RepeatedCompositeFieldContainer[Point]
     value: ToolValue
     cell: Cell
-    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., value: _Optional[_Union[ToolValue, _Mapping]] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., **kwargs) -> None: ...
+    object: int
+    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., value: _Optional[_Union[ToolValue, _Mapping]] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., object: _Optional[int] = ..., **kwargs) -> None: ...
 
 class Cell(_message.Message):
     __slots__ = ("row", "column")
@@ -158,7 +160,7 @@ class WrongCount(_message.Message):
     def __init__(self, found: _Optional[int] = ..., expected: _Optional[_Union[CountRange, _Mapping]] = ..., **kwargs) -> None: ...
 
 class RegionResult(_message.Message):
-    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values", "edges", "warning", "cell", "cause")
+    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values", "edges", "warning", "cell", "cause", "objects", "class_evidence")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     MODEL_FIELD_NUMBER: _ClassVar[int]
@@ -171,6 +173,8 @@ class RegionResult(_message.Message):
     WARNING_FIELD_NUMBER: _ClassVar[int]
     CELL_FIELD_NUMBER: _ClassVar[int]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
+    OBJECTS_FIELD_NUMBER: _ClassVar[int]
+    CLASS_EVIDENCE_FIELD_NUMBER: _ClassVar[int]
     name: str
     tool: str
     model: ModelRef
@@ -183,7 +187,38 @@ class RegionResult(_message.Message):
     warning: str
     cell: Cell
     cause: Problem
-    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
+    objects: _containers.RepeatedCompositeFieldContainer[ObjectResult]
+    class_evidence: ClassEvidence
+    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., objects: _Optional[_Iterable[_Union[ObjectResult, _Mapping]]] = ..., class_evidence: _Optional[_Union[ClassEvidence, _Mapping]] = ...) -> None: ...
+
+class ObjectResult(_message.Message):
+    __slots__ = ("number", "box", "score", "verdict", "values", "finder_class", "finder_score", "class_evidence")
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    BOX_FIELD_NUMBER: _ClassVar[int]
+    CLASS_FIELD_NUMBER: _ClassVar[int]
+    SCORE_FIELD_NUMBER: _ClassVar[int]
+    VERDICT_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    FINDER_CLASS_FIELD_NUMBER: _ClassVar[int]
+    FINDER_SCORE_FIELD_NUMBER: _ClassVar[int]
+    CLASS_EVIDENCE_FIELD_NUMBER: _ClassVar[int]
+    number: int
+    box: Box
+    score: float
+    verdict: Verdict
+    values: _containers.RepeatedCompositeFieldContainer[ToolValue]
+    finder_class: str
+    finder_score: float
+    class_evidence: ClassEvidence
+    def __init__(self, number: _Optional[int] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., score: _Optional[float] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., finder_class: _Optional[str] = ..., finder_score: _Optional[float] = ..., class_evidence: _Optional[_Union[ClassEvidence, _Mapping]] = ..., **kwargs) -> None: ...
+
+class ClassEvidence(_message.Message):
+    __slots__ = ("likeliest", "unsure")
+    LIKELIEST_FIELD_NUMBER: _ClassVar[int]
+    UNSURE_FIELD_NUMBER: _ClassVar[int]
+    likeliest: _containers.RepeatedScalarFieldContainer[int]
+    unsure: str
+    def __init__(self, likeliest: _Optional[_Iterable[int]] = ..., unsure: _Optional[str] = ...) -> None: ...
 
 class Edge(_message.Message):
     __slots__ = ("to", "radius")
