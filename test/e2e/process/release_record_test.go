@@ -245,11 +245,11 @@ func (f fixture) tellStory(beginOutage func()) {
 	f.trimData()
 }
 
-// trimData deletes files that the node recreates at start-up. These are 13 MB of built-in models, and a certificate
-// that contains this machine's name.
+// trimData deletes files that the node recreates. These are 13 MB of built-in models, the cache of teaching, and a
+// certificate that contains this machine's name.
 func (f fixture) trimData() {
 	manifests, err := filepath.Glob(f.DataPath("models/*/model.yaml"))
-	testutil.NoError(f.t, err, os.RemoveAll(f.DataPath("certs/node.pem")))
+	testutil.NoError(f.t, err, os.RemoveAll(f.DataPath("certs/node.pem")), os.RemoveAll(f.DataPath("teaching-cache")))
 	files, err := filepath.Glob(testutil.RepoPath("models/*/*/model.yaml"))
 	testutil.NoError(f.t, err)
 	bundled := map[string]bool{}
