@@ -15294,6 +15294,35 @@ components:
         - MODEL_STATE_READY
         - MODEL_STATE_FAILED
       type: string
+    MultiscaleCost:
+      type: object
+      properties:
+        partTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The time for one part in the grade multiscale, on one core of this node.
+          example: 1.5s
+          nullable: true
+        finePartTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The same time in the grade fine.
+          example: 1.5s
+          nullable: true
+        imageFactor:
+          type: number
+          description: How many times as many pixels a reduced image has.
+          format: double
+        tooSlowFor:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: Set if the grade multiscale needs more than half of the time that the line allows for a part. That time is the request's cycle time, or else the recipe's budget, or else one second.
+          example: 1.5s
+      description: What the grade multiscale costs, compared with the grade fine.
+      required:
+        - partTime
+        - finePartTime
+        - imageFactor
     NewCamera:
       type: object
       properties:
@@ -19673,7 +19702,7 @@ components:
           description: The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
         grade:
           type: string
-          description: standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`.
+          description: standard, fine or multiscale, from the fastest to the most accurate. Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`.
         size:
           type: integer
           description: The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
@@ -19872,7 +19901,7 @@ components:
           format: int32
         grade:
           type: string
-          description: 'The model''s grade: standard or fine.'
+          description: 'The model''s grade: standard, fine or multiscale.'
         width:
           type: integer
           description: The size of the model's input, in px.
@@ -19943,6 +19972,10 @@ components:
           type: number
           description: How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0. To allow any angle, repeat the request with `any_angle`.
           format: double
+        multiscale:
+          allOf:
+            - $ref: '#/components/schemas/MultiscaleCost'
+          description: Set if the model has the grade multiscale. For a model of the grade fine, it is set to suggest the grade multiscale, because the stated cycle time and the size of the images allow that grade.
       description: The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part.
       required:
         - badParts

@@ -30,10 +30,13 @@ type loadedGraph struct {
 func adapt(graph []byte, info models.GraphInfo, m models.Manifest) (loadedGraph, error) {
 	// Work around a bug in ONNX Runtime 1.31 by giving each operator its own int8 weights and zero point. With the
 	// option x64quantprecision, the runtime converts shared weights once per operator, and the converted tensors get
-	// clashing names.
-	graph, err := onnx.UnshareWeights(graph, info.File)
-	if err != nil {
-		return loadedGraph{}, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	// clashing names. A graph that gets the fast kernels runs without that option, and may keep sharing its weights.
+	fastInt8 := onnx.Int8CannotSaturate(graph, info.File)
+	if !fastInt8 {
+		var err error
+		if graph, err = onnx.UnshareWeights(graph, info.File); err != nil {
+			return loadedGraph{}, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+		}
 	}
 	graph, images, err := m.Adapt(graph, info.File)
 	if err != nil {
@@ -41,7 +44,7 @@ func adapt(graph []byte, info models.GraphInfo, m models.Manifest) (loadedGraph,
 	}
 	g := castOutputs(graph, info, m)
 	g.images = images
-	g.fastInt8 = onnx.Int8CannotSaturate(graph, info.File)
+	g.fastInt8 = fastInt8
 	return g, nil
 }
 

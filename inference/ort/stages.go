@@ -27,7 +27,8 @@ func (s stage) isShared() bool { return s.digest != models.Fingerprint{} }
 
 // stagesOf splits a graph into three stages: preprocessing, backbone and head. The purpose is to let models share the
 // backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole session.
-// A backbone of two stages gives five stages in all, because the model has nodes of its own between the two.
+// A backbone of two stages gives five stages in all, because the model has nodes of its own between the two. A model
+// that runs the backbone at two scales has each shared stage twice, and both use the same session.
 //
 // On a GPU the graph stays whole, because tensors would be copied to the host and back between stages.
 func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
@@ -44,10 +45,15 @@ func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
 		stages = append(stages, stage{bytes: part, inputs: namesOf(from), outputs: namesOf(to), passed: to})
 	}
 	addShared := func(from, to []graphs.Tensor) {
-		addOwn(ofAnySize(from), ofAnySize(to))
-		s := &stages[len(stages)-1]
-		s.passed = to
-		s.digest = models.FingerprintOf(s.bytes)
+		for i := range from {
+			part, isComplete := graphs.ExtractShared(g.bytes, from[i], to[i])
+			ok = ok && isComplete
+			digest := models.FingerprintOf(part)
+			stages = append(
+				stages,
+				stage{bytes: part, inputs: []string{from[i].Name}, passed: to[i:][:1], digest: digest},
+			)
+		}
 	}
 	addOwn(file.Inputs, slices.Concat(backbone.Inputs, backbone.Bypass))
 	addShared(backbone.Inputs, backbone.Outputs)
@@ -76,14 +82,6 @@ func namesOf(tensors []graphs.Tensor) (names []string) {
 	return names
 }
 
-func ofAnySize(tensors []graphs.Tensor) (open []graphs.Tensor) {
-	for _, t := range tensors {
-		t.Shape = slices.Repeat([]int64{-1}, len(t.Shape))
-		open = append(open, t)
-	}
-	return open
-}
-
 // network is a model that is ready to run. It lists the loaded stages of the model's graph in the order in which they
 // run.
 type network []loadedStage
@@ -100,6 +98,8 @@ func (t target) newNetwork(stages []stage, settings runSettings) (n network, err
 		loaded := loadedStage{inputs: s.inputs, passed: s.passed}
 		load := func() (*onnx.DynamicAdvancedSession, error) { return t.loadStage(s, settings) }
 		if s.isShared() {
+			s.inputs = []string{graphs.SharedInput}
+			s.outputs = []string{graphs.SharedOutput}
 			key := backboneKey{s.digest, settings.threads, settings.fastInt8}
 			loaded.session, err = backbones.acquire(key, load)
 			loaded.release = func() error { return backbones.release(key) }

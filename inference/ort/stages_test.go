@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -35,7 +36,7 @@ func taughtModel(t *testing.T, e taught.Extractor, hiddenKey string) *models.Mod
 		colours := patches[:16*taught.ColourWidth]
 		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours, ColourGain: 5})
 	}
-	graph := must(e.Graph(s))
+	graph := must(e.Graph(slices.Repeat([]taught.Scorer{s}, len(e.Scales()))...))
 	if hiddenKey != "" {
 		graph = bytes.Replace(graph, []byte(hiddenKey), []byte(hiddenKey[:1]+"_"+hiddenKey[2:]), 1)
 	}
@@ -71,6 +72,8 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 		"fine, int8":            {DINO: dino, Int8: true},
 		"fine, selecting":       {DINO: dino, Selects: true},
 		"fine, selecting, int8": {DINO: dino, Selects: true, Int8: true},
+		"multiscale":            {DINO: dino},
+		"multiscale, int8":      {DINO: dino, Selects: true, Int8: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			square.Size = taught.SizeFor(1, taught.MinSide)
@@ -78,6 +81,9 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 			wide.Colour = true
 			square.Selects = false // A model with all patches shares both stages with one that selects.
 			wide.Size = taught.SizeFor(2, taught.MinSide)
+			if strings.HasPrefix(name, "multiscale") { // Both of its scales share the stages of the grade fine.
+				wide.Size = taught.Multiscale.SizeFor(2, taught.MinSide)
+			}
 			wide.Mask = taught.NewMask(
 				wide.Size,
 				inspection.Size{Width: 9, Height: 9},

@@ -92,10 +92,11 @@ func TestCorrectedLabelRunsNoBackbone(t *testing.T) {
 	req.Side = taught.MinSide
 	cfg := Config{Cache: newCache(t)}
 	first := must(TrainClassifier(t.Context(), cfg, req))
+	entries := len(entriesOf(cfg.Cache))
 	req.Examples[0].Class = "blue left"
 	corrected := must(TrainClassifier(t.Context(), cfg, req))
 	// The time is stored with the features, and a new run would not repeat it to the nanosecond.
-	if corrected.PartTime != first.PartTime || len(entriesOf(cfg.Cache)) != len(req.Examples) {
+	if corrected.PartTime != first.PartTime || len(entriesOf(cfg.Cache)) != entries {
 		t.Error("the backbone has run again")
 	}
 	fresh := must(TrainClassifier(t.Context(), Config{}, req))

@@ -25,7 +25,8 @@ const (
 // counts as a single cell.
 type cellBank struct {
 	*memoryBank
-	featureMap int // an index into trainer.maps
+	featureMap int         // an index into trainer.maps
+	size       taught.Size // size describes the patches.
 	// indices lists the training images that show this grid cell, as indices into the trainer's full list.
 	indices []int
 }
@@ -45,7 +46,7 @@ func (b cellBank) local(images []int) (own []int) {
 // grid cell.
 func (b cellBank) distances(images []int) (out []float64) {
 	for _, i := range b.local(images) {
-		out = append(out, taught.Distance(b.heldOutMap(i)))
+		out = append(out, b.size.Distance(b.heldOutMap(i)))
 	}
 	return out
 }
@@ -147,11 +148,10 @@ func (t *trainer) screenByCell(ctx context.Context, images []int) (screening, er
 func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (banks []taught.Bank, err error) {
 	first, added := t.firstAndAdded(good)
 	cells := t.byCell(taught.Indices(len(t.parts)))
-	images := min(max(allCellsBankImages/len(cells), minCellBankImages), bankImages)
-	size := bankSize(t.extractor.Size, t.turns) * images / bankImages
+	size := bankSize(t.extractor.Size, t.turns, len(cells))
 	meanDistance := 0.0
 	for _, indices := range cells {
-		b := cellBank{featureMap: featureMap, indices: indices}
+		b := cellBank{featureMap: featureMap, size: t.extractor.Size, indices: indices}
 		initial := first
 		if len(b.local(first)) < minImages {
 			initial = good
@@ -171,7 +171,7 @@ func (t *trainer) fitBanks(ctx context.Context, featureMap int, good []int) (ban
 		weight := taught.BankWeight(b.distances(initial)) / float64(len(t.extractor.BankMaps()))
 		meanDistance += 1 / weight / float64(len(cells))
 		later := b.local(t.withCopies(added))
-		if err := b.grow(ctx, later, min(len(later)*b.patches, images*t.extractor.Size.Patches())); err != nil {
+		if err := b.grow(ctx, later, min(len(later)*b.patches, bankSize(t.extractor.Size, 1, len(cells)))); err != nil {
 			return nil, err
 		}
 		t.banks = append(t.banks, b)

@@ -13,6 +13,9 @@ const (
 	// defaultBudget is the time limit per frame if the user specifies no cycle time. DefaultCycleTime is only a guess,
 	// so this limit is longer, to avoid needless timeouts.
 	defaultBudget = 2 * time.Second
+	// minMultiscalePixels is the smallest inspected area for which the grade multiscale is suggested. A smaller area
+	// has too few details that the grade fine does not see already.
+	minMultiscalePixels = 150_000
 )
 
 // Fallback is the reason why training used the simpler kind of model (grade "standard") instead of the more accurate
@@ -40,6 +43,17 @@ type Choice struct {
 	PartTime    time.Duration
 	Budget      time.Duration // the time budget to write into the recipe
 	ReviewShare float64       // ReviewShare is the requested fraction of good parts that may be sent to review.
+	// Multiscale is set if the model has the grade multiscale, or if teaching suggests that grade instead of "fine".
+	Multiscale *MultiscaleCost
+}
+
+// MultiscaleCost says what the grade multiscale costs, compared with the grade fine.
+type MultiscaleCost struct {
+	PartTime, FinePartTime time.Duration // Both are measured as Choice.PartTime is.
+	// ImageFactor is the ratio of the two inputs' pixels, and thus about that of the reduced images' sizes.
+	ImageFactor float64
+	// TooSlowFor is the time that the line allows for a part, if the grade needs more than half of it. Otherwise it is 0.
+	TooSlowFor time.Duration
 }
 
 // PartsPerSecond returns how many parts the model can inspect per second on one core, or 0 if its speed was not
@@ -82,10 +96,44 @@ func (r Request) choose(plan planner) (*Model, error) {
 	return m, nil
 }
 
+// multiscaleCost returns Choice.Multiscale for the model m that choose has returned. The grade multiscale is never
+// chosen by default. It is suggested if the stated cycle time and the images' size allow it (ADR 0184).
+func (r Request) multiscaleCost(m *Model, plan planner) (cost *MultiscaleCost, err error) {
+	isLarge := len(m.Frames) > 0 && m.Frames[0].Width*m.Frames[0].Height >= minMultiscalePixels
+	// The grade multiscale is several times slower than the grade fine, so a short cycle time needs no measurement.
+	maySuggest := m.Grade == taught.Fine && isLarge && r.CycleTime >= 4*m.Choice.PartTime
+	if m.Choice.PartTime == 0 || m.Grade != taught.Multiscale && !maySuggest {
+		return nil, nil //nolint:nilnil // most models have no such cost
+	}
+	r.Side = 0
+	otherGrade := map[taught.Grade]taught.Grade{taught.Fine: taught.Multiscale, taught.Multiscale: taught.Fine}[m.Grade]
+	other, runTime, err := plan(otherGrade, r.sideFor(otherGrade))
+	if err != nil {
+		return nil, err
+	}
+	other.Choice = r.timed(Choice{}, runTime)
+	fine, multiscale := m, other
+	if !maySuggest {
+		fine, multiscale = other, m
+	}
+	cost = &MultiscaleCost{
+		PartTime:     multiscale.Choice.PartTime,
+		FinePartTime: fine.Choice.PartTime,
+		ImageFactor:  float64(multiscale.Size.Width*multiscale.Size.Height) / float64(fine.Size.Width*fine.Size.Height),
+	}
+	if allowed := cmp.Or(r.CycleTime, r.Budget, DefaultCycleTime); 2*cost.PartTime > allowed {
+		if maySuggest {
+			return nil, nil //nolint:nilnil // as above
+		}
+		cost.TooSlowFor = allowed
+	}
+	return cost, nil
+}
+
 // sideFor returns the side of the input, in px, that the request gives a model of a grade.
 func (r Request) sideFor(grade taught.Grade) int {
 	if r.Side == 0 && r.MaxSide > 0 {
-		return min(grade.DefaultSide(), r.MaxSide)
+		return min(grade.DefaultSide(), grade.SideLike(r.MaxSide))
 	}
 	return cmp.Or(r.Side, grade.DefaultSide())
 }

@@ -176,6 +176,10 @@ func (r SortRequest) validate(cache *diskcache.Cache) (*taught.DINO, error) {
 		return nil, fmt.Errorf("%w: a classifier needs %d to %d classes, and this one has %d",
 			inspection.ErrInvalid, inspection.MinSortClasses, inspection.MaxSortClasses, n)
 	}
+	if r.Grade == taught.Multiscale {
+		return nil, fmt.Errorf("%w: the grade multiscale is only for surface defects: use fine for a classifier",
+			inspection.ErrInvalid)
+	}
 	if n := len(r.Examples); n > models.MaxTrainingImages {
 		return nil, fmt.Errorf("%w: %d examples are too many: give at most %d",
 			inspection.ErrInvalid, n, models.MaxTrainingImages)

@@ -33,7 +33,7 @@ func (t *trainer) weighColour(e evidence, good []int) float64 {
 	const margin = 1.25
 	limit := grossRatio * t.capOf(e, nil, good) / margin
 	for _, weight := range []float64{4, 3, 2, 1} {
-		var weighted evidence
+		weighted := evidence{size: e.size}
 		for i, distances := range e.nearest {
 			weighted.nearest = append(weighted.nearest, slices.Clone(distances))
 			accumulate(weighted.nearest[i], weight, e.discolouration[i])

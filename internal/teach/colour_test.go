@@ -141,7 +141,7 @@ func TestDefectHeadDoesNotHideAnotherColour(t *testing.T) {
 	}
 	req.Good = readable(good)
 	m := must(trainSmall(t.Context(), req))
-	c := m.float.scorer.DefectHead
+	c := m.float.scorers[0].DefectHead
 	if c == nil {
 		t.Fatal("the model has no defect head")
 	}

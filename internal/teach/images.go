@@ -63,7 +63,7 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		return nil
 	}
 	slices.Sort(ratios)
-	m.Size = taught.SizeFor(ratios[len(ratios)/2], side)
+	m.Size = m.Grade.SizeFor(ratios[len(ratios)/2], side)
 	var shrinkage []float64
 	for size, n := range count {
 		by := max(float64(size.Width)/float64(m.Size.Width), float64(size.Height)/float64(m.Size.Height))

@@ -36,7 +36,7 @@ func evenSample(all []int) []int {
 // int8Sample returns the good images on which the two graphs are compared. For each cell, they range evenly from
 // ordinary images to unusual ones.
 func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
-	distances := imageDistances(exact.nearest)
+	distances := imageDistances(exact.size, exact.nearest)
 	byDistance := func(a, b int) int { return cmp.Compare(distances[a], distances[b]) }
 	for _, images := range t.byCell(good) {
 		sample = append(sample, evenSample(slices.SortedStableFunc(slices.Values(images), byDistance))...)
@@ -47,16 +47,42 @@ func (t *trainer) int8Sample(exact evidence, good []int) (sample []int) {
 
 // quantize adds a faster int8 variant of the model, provided that it scores the training images almost like the float
 // model. Nothing is retrained: both variants use the same reference patches, defect head and threshold.
-func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
-	allGood := len(good)
-	good = t.int8Sample(exact, good)
-	compared := slices.Concat(good, t.defective()) // Only these images get int8 distances.
-	s := m.float.scorer
+func (m *Model) quantize(ctx context.Context, exact fittedScales, good []int) (err error) {
+	t := exact[0].trainer
+	sample := t.int8Sample(exact.summarize(exact.withoutHeads), good)
+	rounded := make(fittedScales, len(exact))
+	for k, scale := range exact {
+		if rounded[k], err = scale.quantize(ctx, sample); err != nil {
+			return err
+		}
+	}
+	// Repeat the sample, so that the good images keep their weight beside the bad ones.
+	repeated := make([]int, len(good))
+	for k := range repeated {
+		repeated[k] = sample[k%len(sample)]
+	}
+	m.Int8Deviation = m.compareGraphs(exact, rounded, slices.Concat(repeated, t.defective()))
+	if !(m.Int8Deviation <= MaxInt8Deviation) {
+		return nil
+	}
+	m.int8 = graphSource{m.float.extractor, rounded.scorers()}
+	m.int8.extractor.Int8 = true
+	m.Manifest = taught.WithInt8(m.Manifest, m.Int8Deviation)
+	m.Int8Graph, err = m.int8.at(m.Threshold)
+	return err
+}
+
+// quantize returns the scale as the int8 graph computes it. Its evidence covers only the given good images and the bad
+// images.
+func (exact fittedScale) quantize(ctx context.Context, good []int) (none fittedScale, _ error) {
+	t := exact.trainer
+	compared := slices.Concat(good, t.defective())
+	s := exact.scorer
 	e := t.extractor
 	e.Int8 = true
 	maps, err := t.extract(ctx, e, func() {})
 	if err != nil {
-		return err
+		return none, err
 	}
 	s.Banks = slices.Clone(s.Banks)
 	banks := slices.Clone(t.banks)
@@ -65,43 +91,31 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		// The early banks come first, so they are complete when the first late bank needs its features.
 		if late := &maps[b.featureMap]; e.Selects && b.featureMap == taught.LateMap && late.selected == nil {
 			if *late, err = t.int8LateFeatures(ctx, e, *late, t.selectPatches(s, banks), compared); err != nil {
-				return err
+				return none, err
 			}
 		}
 		f := maps[b.featureMap].of(b.indices)
 		f.colourGain = original.colourGain
 		if b.memoryBank, err = f.bankLike(ctx, original.memoryBank, b.local(compared)); err != nil {
-			return err
+			return none, err
 		}
 		s.Banks[i].Patches = b.gather(b.members)
 		s.Banks[i].Offset = meanDifference(original.distances(good), b.distances(good))
 	}
-	rounded := evidence{nearest: t.sumTerms(s, banks), discolouration: exact.discolouration}
+	rounded := evidence{size: e.Size, nearest: t.sumTerms(s, banks), discolouration: exact.evidence.discolouration}
 	if s.DefectHead != nil {
 		c := *s.DefectHead
 		rounded.logits, err = labelFeatures(pick(maps, e.LabelMaps())).logits(ctx, c.Networks, t.scored())
 		if err != nil {
-			return err
+			return none, err
 		}
 		for fold := range folds {
-			c.Zero += meanDifference(imageDistances(pick(exact.logits[fold], good)),
-				imageDistances(pick(rounded.logits[fold], good))) / folds
+			c.Zero += meanDifference(imageDistances(e.Size, pick(exact.evidence.logits[fold], good)),
+				imageDistances(e.Size, pick(rounded.logits[fold], good))) / folds
 		}
 		s.DefectHead = &c
 	}
-	// Repeat the sample, so that the good images keep their weight beside the bad ones.
-	repeated := make([]int, allGood)
-	for k := range repeated {
-		repeated[k] = good[k%len(good)]
-	}
-	m.Int8Deviation = m.compareGraphs(s, exact, rounded, slices.Concat(repeated, t.defective()))
-	if !(m.Int8Deviation <= MaxInt8Deviation) {
-		return nil
-	}
-	m.int8 = graphSource{e, s}
-	m.Manifest = taught.WithInt8(m.Manifest, m.Int8Deviation)
-	m.Int8Graph, err = m.int8.at(m.Threshold)
-	return err
+	return fittedScale{t, s, rounded}, nil
 }
 
 // meanDifference returns the mean of rounded[i] - exact[i].
@@ -113,12 +127,12 @@ func meanDifference(exact, rounded []float64) (mean float64) {
 }
 
 // compareGraphs measures how much int8 rounding changes the scores of the given images. It returns the root mean square
-// difference between the float and int8 scores. The argument s is the int8 model's scorer.
-func (m *Model) compareGraphs(s taught.Scorer, exact, rounded evidence, images []int) float64 {
+// difference between the float and int8 scores.
+func (m *Model) compareGraphs(exact, rounded fittedScales, images []int) float64 {
 	squares := 0.0
 	for _, i := range images {
-		exactDistance, _ := exact.ofAllFolds(m.float.scorer.DefectHead, i)
-		roundedDistance, _ := rounded.ofAllFolds(s.DefectHead, i)
+		exactDistance, _ := exact.ofAllFolds(i)
+		roundedDistance, _ := rounded.ofAllFolds(i)
 		difference := taught.ScoreOf(exactDistance, m.Threshold) - taught.ScoreOf(roundedDistance, m.Threshold)
 		squares += difference * difference
 	}

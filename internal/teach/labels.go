@@ -29,6 +29,7 @@ const (
 
 // evidence contains the model's intermediate values for each patch of the good and bad training images.
 type evidence struct {
+	size taught.Size // size describes the patches.
 	// nearest[image][patch] is the patch's distance to the most similar good patches from other parts.
 	nearest [][]float64
 	// discolouration[image][patch] is the share of that distance that is due to the patch's colour. The slice is nil
@@ -59,12 +60,12 @@ func (e evidence) distances(c *taught.DefectHead, fold, image int) []float64 {
 // averages the defect heads of all cross-validation folds.
 func (e evidence) ofAllFolds(c *taught.DefectHead, image int) (distance float64, patches []float64) {
 	if c == nil {
-		return taught.Distance(e.nearest[image]), e.nearest[image]
+		return e.size.Distance(e.nearest[image]), e.nearest[image]
 	}
 	patches = make([]float64, len(e.nearest[image]))
 	for fold := range folds {
 		one := e.distances(c, fold, image)
-		distance += taught.Distance(one) / folds
+		distance += e.size.Distance(one) / folds
 		accumulate(patches, 1./folds, one)
 	}
 	return distance, patches
@@ -74,7 +75,7 @@ func (e evidence) ofAllFolds(c *taught.DefectHead, image int) (distance float64,
 // not trained on it.
 func (t *trainer) heldOut(e evidence, c *taught.DefectHead, images []int) (out []float64) {
 	for _, i := range images {
-		out = append(out, taught.Distance(e.distances(c, t.foldOf[t.parts[i]], i)))
+		out = append(out, e.size.Distance(e.distances(c, t.foldOf[t.parts[i]], i)))
 	}
 	return out
 }
@@ -188,7 +189,9 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 		}
 		s.DefectHead = t.weigh(*e, networks, good)
 	}
-	t.learnClasses(s, *e, samples, bags)
+	if !t.extractor.Size.IsFinerScale() { // The coarser scale names the classes, because its patches show more context.
+		t.learnClasses(s, *e, samples, bags)
+	}
 	return nil
 }
 
@@ -201,7 +204,7 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best *taught.DefectHead) {
 	logits := func(images []int) (out []float64) {
 		for _, i := range images {
-			out = append(out, taught.Distance(e.logits[t.foldOf[t.parts[i]]][i]))
+			out = append(out, e.size.Distance(e.logits[t.foldOf[t.parts[i]]][i]))
 		}
 		return out
 	}

@@ -198,7 +198,7 @@ func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
 			}
 		}
 		m := must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true}))
-		lowest[named] = m.Threshold / m.float.scorer.Banks[0].Weight
+		lowest[named] = m.Threshold / m.float.scorers[0].Banks[0].Weight
 	}
 	if lowest[true] < 5*lowest[false] {
 		t.Errorf("cosine distance of the threshold: %v with parts, %v without", lowest[true], lowest[false])

@@ -64,13 +64,13 @@ type ThresholdRise struct {
 //
 // If a region is divided into cells, all cells share one threshold, which is too high for the cells that vary least. So
 // the rise is also computed for each cell, and the median is used if it exceeds the overall rise.
-func (t *trainer) thresholdRise(e evidence, c *taught.DefectHead, good []int) ThresholdRise {
-	limit := t.capOf(e, c, good)
+func (t *trainer) thresholdRise(e evidence, good []int) ThresholdRise {
+	limit := t.capOf(e, nil, good)
 	// `share` is the false call rate allowed if the part had only one region. Cap it, because a high rate would bring
 	// `single` close to the median, and factorOf divides by their difference.
 	share := min(t.share*float64(t.runs), DefaultReviewShare)
 	factorOf := func(images []int) float64 {
-		distances := t.heldOut(e, c, images)
+		distances := t.heldOut(e, nil, images)
 		median := vision.Linear.Quantile(distances, 0.5)
 		if single := Threshold(distances, nil, share); single > median {
 			return (limit - median) / (single - median)

@@ -50,7 +50,7 @@ func TestManyRegionsWarnWithoutBadParts(t *testing.T) {
 		warns bool
 	}{{1, 0.1, false}, {1, 0.01, false}, {2, 0.1, false}, {9, 0.1, true}, {9, 0.45, false}} {
 		tr := trainer{parts: partOf, runs: c.runs, share: c.share / float64(c.runs)}
-		if got := tr.thresholdRise(e, nil, taught.Indices(len(good))); (got.Regions > 0) != c.warns {
+		if got := tr.thresholdRise(e, taught.Indices(len(good))); (got.Regions > 0) != c.warns {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

@@ -2,6 +2,7 @@ package teach
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -10,12 +11,13 @@ import (
 // graphSource contains everything needed to rebuild a model's graph with a different threshold.
 type graphSource struct {
 	extractor taught.Extractor
-	scorer    taught.Scorer
+	scorers   []taught.Scorer // one for each scale
 }
 
 func (g graphSource) at(threshold float64) ([]byte, error) {
-	g.scorer.Threshold = threshold
-	return g.extractor.Graph(g.scorer)
+	scorers := slices.Clone(g.scorers)
+	scorers[0].Threshold = threshold
+	return g.extractor.Graph(scorers...)
 }
 
 // Rethreshold moves the model's decision threshold to the given score. The threshold is always shown as ProposedScore

@@ -71,6 +71,7 @@ func (g tensorGraph) run(
 			if took = cpuTime(func() { b.outputs, err = graph.Run(in, b.outputs) }); err != nil {
 				return err
 			}
+			took = time.Duration(float32(took)) // The time must be the same as when it later comes from the cache.
 			if out = b.outputs[0].Data; g.cache != nil {
 				b.entry = append(b.entry[:0], diskcache.Bytes(out)...)
 				b.entry = append(b.entry, diskcache.Bytes([]float32{float32(took)})...)

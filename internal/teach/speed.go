@@ -18,13 +18,18 @@ import (
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
 func runTime(ctx context.Context, rt *ort.Runtime, e taught.Extractor, turns int) (time.Duration, error) {
-	s := taught.Scorer{Threshold: 1}
-	for _, width := range pick(e.Widths(), e.BankMaps()) {
-		patches := slices.Repeat([]float32{0.01}, bankSize(e.Size, turns)*width)
-		colours := make([]float32, bankSize(e.Size, turns)*taught.ColourWidth)
-		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours})
+	var scorers []taught.Scorer
+	for _, scale := range e.Scales() {
+		s := taught.Scorer{Threshold: 1}
+		size := bankSize(scale.Size, turns, 1)
+		for _, width := range pick(e.Widths(), e.BankMaps()) {
+			patches := slices.Repeat([]float32{0.01}, size*width)
+			colours := make([]float32, size*taught.ColourWidth)
+			s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours})
+		}
+		scorers = append(scorers, s)
 	}
-	file, err := e.Graph(s)
+	file, err := e.Graph(scorers...)
 	if err != nil {
 		return 0, err
 	}
@@ -60,11 +65,13 @@ func SlowdownNote(active, proposed map[string][]byte) string {
 	before := active[models.GraphFile]
 	after := proposed[models.GraphFile]
 	var reason string
-	switch grade := taught.GradeOf(after); {
-	case grade == taught.Standard && taught.GradeOf(before) == taught.Fine:
+	bySpeed := []taught.Grade{taught.Standard, taught.Fine, taught.Multiscale}
+	grade := taught.GradeOf(after)
+	switch slower := slices.Index(bySpeed, grade) - slices.Index(bySpeed, taught.GradeOf(before)); {
+	case slower < 0:
 		return ""
-	case grade != taught.GradeOf(before):
-		reason = "it has the grade fine"
+	case slower > 0:
+		reason = "it has the grade " + string(grade)
 	case taught.SelectsPatches(before) && !taught.SelectsPatches(after):
 		reason = "it has learned from bad parts, and now examines the familiar areas of an image in full too"
 	case active[taught.Int8File] != nil && proposed[taught.Int8File] == nil:

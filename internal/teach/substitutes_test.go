@@ -32,7 +32,7 @@ func TestHeldOutThresholdFlagsItsShareOfNewParts(t *testing.T) {
 		t.Errorf("20 parts have %d substitutes, which would raise their false calls", len(few.substitutes))
 	}
 	b := must(f.coreset(t.Context(), taught.Indices(parts), size, size/2))
-	distances := imageDistances(slices.Collect(slices.Chunk(b.heldOut, f.patches)))
+	distances := imageDistances(taught.Size{}, slices.Collect(slices.Chunk(b.heldOut, f.patches)))
 	for _, share := range []float64{0.1, 0.3} {
 		threshold := Threshold(distances[:parts], nil, share)
 		flagged := 0.0

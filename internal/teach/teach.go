@@ -51,8 +51,8 @@ type Request struct {
 	// Grade selects the pretrained network to build on. If it is zero and Side is set, taught.Standard is used. If both
 	// are zero, Train takes taught.Fine if that is fast enough.
 	Grade taught.Grade
-	// Backbone is the pretrained network that taught.Fine models need. Pass the result of FindBackbone, or the
-	// model.onnx of an existing taught.Fine model.
+	// Backbone is the pretrained network that the grades taught.Fine and taught.Multiscale need. Pass the result of
+	// FindBackbone, or the model.onnx of an existing model of such a grade.
 	Backbone []byte
 	// Good yields the good images, with an error for each that cannot be read. Train iterates over it several times.
 	Good    iter.Seq2[GoodImage, error]
@@ -69,6 +69,8 @@ type Request struct {
 	MaxSide int
 	// CycleTime is the time from one part to the next. 0 means DefaultCycleTime.
 	CycleTime time.Duration
+	// Budget is the time that the model's recipe allows for a frame, or 0 if there is no recipe yet.
+	Budget time.Duration
 	// RunsPerPart is the number of model runs for each part, one per view and region. It includes the runs of the
 	// recipe's other models. Zero means 1. Together, these runs may use half of CycleTime. Each run can cause a false
 	// call, so they also split ReviewShare.
@@ -112,12 +114,12 @@ func (r Request) validate(cache *diskcache.Cache) (dino *taught.DINO, err error)
 			inspection.ErrInvalid, 100*r.ReviewShare, 100*MaxReviewShare)
 	case r.CycleTime != 0 && (r.CycleTime < time.Millisecond || r.CycleTime > time.Hour):
 		err = fmt.Errorf("%w: a cycle time of %s: want 1ms to 1h", inspection.ErrInvalid, r.CycleTime)
-	case r.Grade == taught.Fine, r.chooses() && r.Backbone != nil:
+	case r.Grade.NeedsDINO(), r.chooses() && r.Backbone != nil:
 		if dino, err = taught.ReadCachedDINO(r.Backbone, cache); err != nil {
 			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
 		}
 	case r.Grade != "" && r.Grade != taught.Standard:
-		err = fmt.Errorf("%w: grade %q: want %s or %s", inspection.ErrInvalid, r.Grade, taught.Standard, taught.Fine)
+		err = fmt.Errorf("%w: grade %q: want standard, fine or multiscale", inspection.ErrInvalid, r.Grade)
 	}
 	return dino, err
 }
@@ -180,7 +182,8 @@ type ScoredImage struct {
 	Added       bool         // Added is as in GoodImage.
 	Resized     *image.NRGBA // Resized is the image, scaled to the model's input size.
 	part        string
-	heat        []float64 // heat contains the anomaly score of each image patch, row by row.
+	heat        []float64   // heat contains the anomaly score of each image patch, row by row.
+	size        taught.Size // size describes those patches.
 	// cut says where the image was cropped from its frame. It is nil if the part was not located and cropped.
 	cut *cut
 }
@@ -192,9 +195,7 @@ type SkippedImage struct {
 }
 
 // HeatAt returns the anomaly score at pixel (x, y) of p.Resized.
-func (p ScoredImage) HeatAt(x, y int) float64 {
-	return p.heat[y/taught.Stride*(p.Resized.Rect.Dx()/taught.Stride)+x/taught.Stride]
-}
+func (p ScoredImage) HeatAt(x, y int) float64 { return p.heat[p.size.PatchAt(x, y)] }
 
 // Train builds an anomaly detection model (PatchCore) from at least 3 good images of one product and view. Outliers are
 // excluded, unless they have GoodImage.Added set: a false call is unusual by its nature.
@@ -212,7 +213,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
-	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
+	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino, taught.Multiscale: dino}
 	isTimed := req.chooses() || !req.FloatOnly
 	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
@@ -220,14 +221,18 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		e.Colour = m.Colour == models.ColourCompared
 		return runTime(ctx, rt, e, req.Turns)
 	}
-	m, err := req.choose(func(grade taught.Grade, side int) (*Model, time.Duration, error) {
+	plan := func(grade taught.Grade, side int) (*Model, time.Duration, error) {
 		m := &Model{Grade: grade, Colour: req.Colour, cells: req.Cells}
 		if err := m.chooseInput(ctx, req, side); err != nil || !isTimed || len(m.Frames) == 0 {
 			return m, 0, err
 		}
 		took, err := timeOf(m, true)
 		return m, took, err
-	})
+	}
+	m, err := req.choose(plan)
+	if err == nil {
+		m.Choice.Multiscale, err = req.multiscaleCost(m, plan)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -257,10 +262,21 @@ func (m *Model) train(
 		return fmt.Errorf("%w: %d different good images: give at least %d, better 20 or more%s",
 			inspection.ErrInvalid, n, minImages, m.skipReasons())
 	}
+	e := taught.Extractor{Size: m.Size, DINO: dino, Cells: m.cells, Labelled: len(m.Defects) >= MinDefects}
+	e.Selects = dino != nil && !e.Labelled
+	if e.Mask, err = m.mask(req); err != nil {
+		return err
+	}
+	if m.Colour == models.ColourCompared && !slices.ContainsFunc(set.images, taught.HasColour) {
+		m.Colour = ""
+	}
+	e.Colour = m.Colour == models.ColourCompared
+	m.float.extractor = e
+	m.turns = req.Turns
 	t := &trainer{
 		rt:          rt,
 		cache:       cache,
-		extractor:   taught.Extractor{Size: m.Size, DINO: dino, Cells: m.cells},
+		extractor:   e.Scales()[0],
 		set:         set,
 		defects:     m.Defects,
 		statedShare: req.ReviewShare,
@@ -270,58 +286,49 @@ func (m *Model) train(
 	if err := t.checkCells(taught.Indices(len(set.images))); err != nil {
 		return err
 	}
-	if t.extractor.Mask, err = m.mask(req); err != nil {
-		return err
-	}
-	m.turns = req.Turns
-	if m.Colour == models.ColourCompared && !slices.ContainsFunc(set.images, taught.HasColour) {
-		m.Colour = ""
-	}
-	t.extractor.Colour = m.Colour == models.ColourCompared
 	t.numberParts(taught.Indices(len(set.images)))
-	t.extractor.Labelled = len(m.Defects) >= MinDefects
-	t.extractor.Selects = dino != nil && !t.extractor.Labelled
-	step := countSteps(ctx, len(t.parts)+1, req.Progress)
+	step := countSteps(ctx, len(e.Scales())*len(t.parts)+1, req.Progress)
 	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
 		return err
 	}
-	if err := m.fit(ctx, t, req.FloatOnly); err != nil {
+	if err := m.fit(ctx, t, req.FloatOnly, step); err != nil {
 		return err
 	}
 	step()
 	return nil
 }
 
-// fit removes outliers, trains on the remaining images, and fills in m's ONNX graphs, manifest and report.
-func (m *Model) fit(ctx context.Context, t *trainer, floatOnly bool) error {
+// fit removes outliers, trains on the remaining images, and fills in m's ONNX graphs, manifest and report. The
+// trainer t has the features of the model's first scale.
+func (m *Model) fit(ctx context.Context, t *trainer, floatOnly bool, step func()) error {
 	excluded, outliers, err := t.screen(ctx)
 	if err != nil {
 		return err
 	}
 	good := falseIndices(excluded)
 	t.groupDuplicates(ctx)
-	scorer, e, err := t.fit(ctx, good)
+	scales, err := fitScales(ctx, t, m.float.extractor, good, step)
 	if err != nil {
 		return err
 	}
-	m.Threshold = scorer.Threshold
+	heldOut := scales.summarize(scales.ofOwnFold)
+	m.Threshold = t.threshold(heldOut, nil, good)
 	// Measure how much the number of regions raised the threshold. If the threshold is above capOf, it was chosen from
 	// the defective images, so the regions are not the cause.
-	if m.Threshold <= t.capOf(e, scorer.DefectHead, good) {
-		m.Rise = t.thresholdRise(e, scorer.DefectHead, good)
+	if m.Threshold <= t.capOf(heldOut, nil, good) {
+		m.Rise = t.thresholdRise(heldOut, good)
 	}
-	m.Classes = scorer.Classes
-	m.Validation = t.validate(scorer, e, good)
+	m.Classes = scales[0].scorer.Classes
+	m.Validation = scales.validate(m.Threshold, good)
 	m.facts = map[string]inspection.ImageFacts{}
 	m.Hidden = t.extractor.Mask.HiddenFraction(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, resized := range t.set.images {
 		// Score each image only with defect heads that were not trained on it. Normally that is the defect head of the
 		// image's own fold. For an excluded outlier, it is all of them.
-		distance, patches := e.ofAllFolds(scorer.DefectHead, i)
-		if !excluded[i] {
-			patches = e.distances(scorer.DefectHead, t.foldOf[t.parts[i]], i)
-			distance = taught.Distance(patches)
+		distance, patches := scales.ofOwnFold(i)
+		if excluded[i] {
+			distance, patches = scales.ofAllFolds(i)
 		}
 		p := ScoredImage{
 			Name:     t.set.names[i],
@@ -329,6 +336,7 @@ func (m *Model) fit(ctx context.Context, t *trainer, floatOnly bool) error {
 			Excluded: excluded[i],
 			part:     t.set.parts[i],
 			Resized:  resized,
+			size:     m.Size,
 		}
 		for _, d := range patches {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
@@ -342,22 +350,18 @@ func (m *Model) fit(ctx context.Context, t *trainer, floatOnly bool) error {
 		m.Images = append(m.Images, p)
 	}
 	for k, i := range t.defective() {
-		distance, patches := e.ofAllFolds(scorer.DefectHead, i)
+		distance, patches := scales.ofAllFolds(i)
 		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
 		m.Defects[k].Guess = m.Size.PeakBox(patches, m.Defects[k].given)
 		m.Defects[k].peak = m.Size.PeakBox(patches, inspection.Size{Width: 1, Height: 1})
 	}
-	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
+	m.Manifest = taught.WithLighting(m.float.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness, lighting.RedToBlue)
-	m.float = graphSource{t.extractor, scorer}
-	t.maps = nil // Let the garbage collector free the extracted features, which are no longer needed.
-	for _, b := range t.banks {
-		b.images = nil
-	}
+	m.float.scorers = scales.scorers()
 	if m.Graph, err = m.float.at(m.Threshold); err != nil || floatOnly {
 		return err
 	}
-	return m.quantize(ctx, t, e, good)
+	return m.quantize(ctx, scales, good)
 }
 
 // Files returns the model's ONNX files and manifest, keyed by file name. Use Model.Version to get the training and

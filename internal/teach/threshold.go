@@ -79,18 +79,21 @@ func Lift(limit float64, good, independent []float64) float64 {
 	return max(limit, min((limit+slices.Min(independent))/2, clearOfGood))
 }
 
-// setThreshold sets s.Threshold from the cross-validated scores. It also sets the defect head's Floor, so that obvious
-// defects are not missed.
+// threshold chooses a threshold from the cross-validated scores. The defect head c may be nil.
 //
 // Good images from decisions are a biased sample, because most were picked for their high scores. They
 // may therefore lower the threshold, but never raise it.
-func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
-	c := s.DefectHead
+func (t *trainer) threshold(e evidence, c *taught.DefectHead, good []int) float64 {
 	independent := t.lowestOfEachPart(t.heldOut(e, c, t.defective()))
 	first, _ := t.firstAndAdded(good)
-	s.Threshold = min(Lift(t.capOf(e, c, first), t.heldOut(e, c, first), independent),
+	return min(Lift(t.capOf(e, c, first), t.heldOut(e, c, first), independent),
 		Lift(t.capOf(e, c, good), t.heldOut(e, c, good), independent))
-	if c != nil {
+}
+
+// setThreshold sets s.Threshold. It also sets the defect head's Floor, so that obvious defects are not missed.
+func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
+	s.Threshold = t.threshold(e, s.DefectHead, good)
+	if c := s.DefectHead; c != nil {
 		c.Floor = s.Threshold / (grossRatio * t.capOf(e, nil, good))
 	}
 }

@@ -11,12 +11,13 @@ import (
 )
 
 // ForRecipe returns a copy of the training request, adapted to how the recipe uses the model:
-//   - RunsPerPart comes from the recipe. So does ReviewShare, if it was zero.
+//   - RunsPerPart and Budget come from the recipe. So does ReviewShare, if it was zero.
 //   - If the model inspects regions, MaxSide is about the size of the largest, because upscaling adds no detail.
 //   - If a region is divided into a grid of cells, Cells lists the cells.
 func (r Request) ForRecipe(recipe *inspection.Recipe, model string) Request {
 	r.ReviewShare = cmp.Or(r.ReviewShare, recipe.ReviewShare)
 	r.RunsPerPart = RunsPerPart(recipe)
+	r.Budget = recipe.Budget
 	var cells models.Cells
 	for _, g := range recipe.Regions {
 		if recipe.Tools[g.Tool].Model.Name == model {

@@ -27,7 +27,8 @@ const (
 	outlierScore = 2. / 3
 )
 
-// trainer fits a model. It refers to images by index: good images come first, then bad images, then rotated copies.
+// trainer fits one scale of a model. It refers to images by index: good images come first, then bad images, then
+// rotated copies.
 type trainer struct {
 	rt          *ort.Runtime
 	cache       *diskcache.Cache
@@ -158,7 +159,7 @@ func (t *trainer) screenAmong(ctx context.Context, images []int) (screening, err
 	sample := f.sample(f.all(), screeningPatches)
 	build := func() ([]byte, error) { return taught.NearestInGroups(f.patches, f.width, f.gather(sample), n) }
 	err := tensorGraph{build: build}.run(ctx, f.rt, n, f.tensor, func(i int, nearest []float32) {
-		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
+		distances[i] = t.extractor.Size.Distance(taught.Distances(nearest, n, i))
 		robust[i] = taught.RobustDistance(nearest, n)
 	})
 	if err != nil {
@@ -192,7 +193,7 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 	if t.extractor.Selects {
 		s.LateRatio = t.lateRatio(s, good)
 	}
-	e.nearest = t.sumTerms(s, t.banks)
+	e = evidence{size: t.extractor.Size, nearest: t.sumTerms(s, t.banks)}
 	if t.labelled() {
 		t.assignFolds(good)
 		if err := t.learnLabels(ctx, &s, &e, good); err != nil {
@@ -209,9 +210,14 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 	return s, e, nil
 }
 
-// bankSize returns how many good image patches a new model stores for comparison.
-func bankSize(input taught.Size, turns int) int {
-	return bankImages * min(max(turns, 1), maxTurnedBanks) * input.Patches()
+// bankSize returns how many good image patches a new model stores for comparison, for each of its grid cells.
+func bankSize(input taught.Size, turns, cells int) int {
+	images := min(max(allCellsBankImages/max(cells, 1), minCellBankImages), bankImages)
+	size := images * min(max(turns, 1), maxTurnedBanks) * input.Patches()
+	if input.IsFinerScale() {
+		return size / 2 // With four times as many patches, a full bank would make the model too large and slow.
+	}
+	return size
 }
 
 // firstAndAdded splits the good images into the ordinary ones and those with GoodImage.Added set. If the first
@@ -236,9 +242,9 @@ func accumulate(sum []float64, weight float64, values []float64) {
 	}
 }
 
-func imageDistances(maps [][]float64) (out []float64) {
+func imageDistances(size taught.Size, maps [][]float64) (out []float64) {
 	for _, m := range maps {
-		out = append(out, taught.Distance(m))
+		out = append(out, size.Distance(m))
 	}
 	return out
 }

@@ -80,21 +80,23 @@ func (v Validation) Parts() (counts models.HeldOut) {
 	return counts
 }
 
-// validate builds the cross-validation report for the training images.
-func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
+// validate builds the cross-validation report for the training images, at the model's threshold.
+func (scales fittedScales) validate(threshold float64, good []int) Validation {
+	t := scales[0].trainer
 	v := Validation{
-		DefectHead: s.DefectHead != nil,
+		DefectHead: slices.ContainsFunc(scales, func(s fittedScale) bool { return s.scorer.DefectHead != nil }),
 		Labelled:   t.labelled(),
 		Good:       len(good),
 		Defective:  len(t.defects),
 	}
-	ofGood := t.heldOut(e, s.DefectHead, good)
-	ofDefects := t.heldOut(e, s.DefectHead, t.defective())
+	e := scales.summarize(scales.ofOwnFold)
+	ofGood := t.heldOut(e, nil, good)
+	ofDefects := t.heldOut(e, nil, t.defective())
 	for k, d := range ofGood {
 		v.Scores = append(v.Scores, HeldOutScore{
 			Name:  t.set.names[good[k]],
 			Part:  t.partName(good[k]),
-			Score: taught.ScoreOf(d, s.Threshold),
+			Score: taught.ScoreOf(d, threshold),
 		})
 	}
 	for k, d := range ofDefects {
@@ -103,12 +105,13 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 			Part:      t.partName(len(t.set.images) + k),
 			Defective: true,
 			Selected:  t.defects[k].Selected,
-			Score:     taught.ScoreOf(d, s.Threshold),
+			Score:     taught.ScoreOf(d, threshold),
 		})
 	}
 	v.FalseCalls, v.Escapes = v.At(ProposedScore)
 	if v.Defective > 0 {
 		v.AUROC = taught.AUROC(ofGood, ofDefects)
+		e = scales.summarize(scales.withoutHeads)
 		v.NearestAUROC = taught.AUROC(t.heldOut(e, nil, good), t.heldOut(e, nil, t.defective()))
 	}
 	if v.Labelled {

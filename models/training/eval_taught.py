@@ -40,7 +40,7 @@ from scipy import ndimage
 from taught_node import ASSAYD, ROOT, grade_and_size, node, teach
 
 DEFECTS = 10
-GRADES = {"default": [], "standard": ["--grade=standard"], "fine": ["--grade=fine"]}
+GRADES = ["default", "standard", "fine"]
 STATED = ["standard", "fine"]
 PRODUCTS = ["toys", "solar", "tiles"]
 NEW_PRODUCTS = ["commutator", "casting", "ballscrew", "cookies"]
@@ -72,7 +72,7 @@ BOARD_SIDE = 640  # px
 
 def first_version(args, home, grade, good, *flags, defects=None, boxes=None, serials=None):
     """Teaches a model and returns the node's response."""
-    flags = [*GRADES[grade], *flags, *args.flags]
+    flags = [*([] if grade == "default" else [f"--grade={grade}"]), *flags, *args.flags]
     return teach(home, good, flags, defects, boxes, serials, backbone_dir=args.out)
 
 
@@ -407,7 +407,7 @@ def main():
         help="folder with dinov2-small.onnx; results are kept there for each build, so a run can resume",
     )
     parser.add_argument("--sets", nargs="+", choices=[*SETS, "speed"], default=[*SETS, "speed"])
-    parser.add_argument("--grades", nargs="+", choices=GRADES, default=list(GRADES))
+    parser.add_argument("--grades", nargs="+", choices=GRADES, default=GRADES)
     parser.add_argument("--draws", type=int, help=f"default: 3, and {BOX_DRAWS} for boxes")
     parser.add_argument("--only", default="", help="measure only the rows whose name matches this pattern")
     parser.add_argument("--flag", dest="flags", action="append", default=[], help="of teach: --flag=--align=none")

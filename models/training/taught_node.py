@@ -88,7 +88,8 @@ def grade_and_size(home):
     """Describes the newest version. It reads the manifest, because that is the same in older builds (EVAL_BIN)."""
     text = max(home.glob("models/part/*/model.yaml"), key=lambda file: int(file.parent.name)).read_text()
     width, height = re.search(r"width: (\d+)\s+height: (\d+)", text).groups()
-    return f"{'fine' if 'grade fine' in text else 'standard'}, {width} x {height}"
+    grade = re.search(r", grade (\w+)", text)
+    return f"{grade[1] if grade else 'standard'}, {width} x {height}"
 
 
 def use_only_graph(home, file):
@@ -111,12 +112,12 @@ class Client:
         self.http = child.http
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-    def stream(self, images, accepted=(0,)):
+    def stream(self, images, accepted=(0,), recipe="part"):
         """Returns the answer to each image, and the seconds that all took."""
         with tempfile.TemporaryDirectory() as temp:
             copy(images, pathlib.Path(temp))
             make_serials_unique(pathlib.Path(temp))
-            out = run(BIN / "assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp, accepted=accepted)
+            out = run(BIN / "assay", "--addr", self.grpc, "stream", "--json", "-r", recipe, temp, accepted=accepted)
         *answers, total = map(json.loads, out.splitlines())
         return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]
 
@@ -168,6 +169,11 @@ class Client:
         with self.opener.open(request) as r:
             return json.load(r)
 
+    def metric(self, name):
+        """Returns the value of a metric without labels."""
+        with self.opener.open(f"http://{self.http}/metrics") as r:
+            return float(re.search(rf"(?m)^{name} (.*)", r.read().decode())[1])
+
     def score(self, answer):
         """Returns a frame's highest score from its record. The answer itself has only the defects that were called."""
         judgements = self.call(f"results/{answer['result_id']}")["result"]["judgements"]
@@ -187,15 +193,20 @@ class Client:
 
 
 @contextlib.contextmanager
-def node(home, more=()):
-    """Runs a fresh node with one inference thread on the newest version. more are further settings."""
+def node(home, more=(), recipes=1):
+    """Runs a fresh node with one inference thread on the newest version. more are further settings.
+
+    The node is ready when the given number of recipes is active.
+    """
     settings = [f"models.dir={home}/models", f"recipes.dir={home}/recipes", "inference.threads=1", *more]
     if not any(home.glob("models/part/*/model.int8.onnx")):  # with one graph and one thread there is no choice
         settings.append("inference.measure=0s")
     log = home / "node.log"
     log.unlink(missing_ok=True)
     with tempfile.TemporaryDirectory() as data, ChildNode(ASSAYD, data, log, settings) as child:
-        child.wait_until(lambda: any(s in log.read_text() for s in ("recipe is active", "recipe file is rejected")))
+        child.wait_until(
+            lambda: (text := log.read_text()).count("recipe is active") >= recipes or "file is rejected" in text
+        )
         if "recipe is active" not in log.read_text():
             raise RuntimeError(f"the node refused the recipe: see {log}")
         yield Client(child)

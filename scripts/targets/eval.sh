@@ -25,7 +25,7 @@ choice_taught() { # Accuracy and speed of taught models (ARGS="--sets labels few
   evaluate eval_taught.py "${arguments[@]}"
 }
 
-choice_scales() { # Whether a taught model would gain from two scales (ARGS="--draws 1")
+choice_scales() { # The grade multiscale beside the grade fine: errors, time and memory (ARGS="--sets good --draws 1")
   make -s build
   scripts/fine.sh build/eval-taught
   evaluate eval_scales.py "${arguments[@]}"

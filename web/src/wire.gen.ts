@@ -6849,6 +6849,29 @@ export interface components {
          * @enum {string}
          */
         ModelState: "MODEL_STATE_UNSPECIFIED" | "MODEL_STATE_UNLOADED" | "MODEL_STATE_LOADING" | "MODEL_STATE_READY" | "MODEL_STATE_FAILED";
+        /** @description What the grade multiscale costs, compared with the grade fine. */
+        MultiscaleCost: {
+            /**
+             * @description The time for one part in the grade multiscale, on one core of this node.
+             * @example 1.5s
+             */
+            partTime: string | null;
+            /**
+             * @description The same time in the grade fine.
+             * @example 1.5s
+             */
+            finePartTime: string | null;
+            /**
+             * Format: double
+             * @description How many times as many pixels a reduced image has.
+             */
+            imageFactor: number;
+            /**
+             * @description Set if the grade multiscale needs more than half of the time that the line allows for a part. That time is the request's cycle time, or else the recipe's budget, or else one second.
+             * @example 1.5s
+             */
+            tooSlowFor?: string;
+        };
         /** @description The source of a new camera. */
         NewCamera: {
             /** @description genicam, uvc, rtsp or watch. */
@@ -9336,7 +9359,7 @@ export interface components {
             newProduct?: components["schemas"]["NewProduct"];
             /** @description The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing. */
             tool?: string;
-            /** @description standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`. */
+            /** @description standard, fine or multiscale, from the fastest to the most accurate. Teaching again keeps the grade by default. A first version gets fine if that is fast enough, or standard if the request has only a `size`. */
             grade?: string;
             /**
              * Format: int32
@@ -9469,7 +9492,7 @@ export interface components {
              * @description The number of defects that are marked with a box in the training images.
              */
             boxes: number;
-            /** @description The model's grade: standard or fine. */
+            /** @description The model's grade: standard, fine or multiscale. */
             grade: string;
             /**
              * Format: int32
@@ -9534,6 +9557,8 @@ export interface components {
              * @description How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0. To allow any angle, repeat the request with `any_angle`.
              */
             maxAngleDeg: number;
+            /** @description Set if the model has the grade multiscale. For a model of the grade fine, it is set to suggest the grade multiscale, because the stated cycle time and the size of the images allow that grade. */
+            multiscale?: components["schemas"]["MultiscaleCost"];
         };
         /** @description A template image, or a piece of one. Consecutive messages with the same name are joined into one file. */
         TemplateFile: {
@@ -10525,6 +10550,7 @@ export type Model = components['schemas']['Model'];
 export type ModelInput = components['schemas']['ModelInput'];
 export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
+export type MultiscaleCost = components['schemas']['MultiscaleCost'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
 export type NewProduct = components['schemas']['NewProduct'];

@@ -133,11 +133,11 @@ func TeachCommand(a *cli.App) *cobra.Command {
 // registerModelFlags adds the flags that determine what the model sees, and its grade, size and threshold.
 func (t *teaching) registerModelFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.req.Grade, "grade", "",
-		"standard, or fine, which is slower and misses fewer defects "+
+		"standard, fine or multiscale; each is slower than the one before, and misses fewer defects "+
 			"(default: as before, or else fine if it is fast enough and --size is absent)")
 	f.Int32Var(&t.req.Size, "size", 0,
 		"side of the model's input in px; larger is slower "+
-			"(default: as before, or else 256 for fine and 384 for standard)")
+			"(default: as before, or else 384 for standard, 256 for fine and 448 for multiscale)")
 	f.DurationVar(&t.cycleTime, "cycle-time", 0,
 		"time from one part to the next, such as 1.5s; the model may use half of it (default: 1s)")
 	f.StringVar(&t.reviewShare, "review-share", "",
@@ -166,8 +166,8 @@ func (t *teaching) parseFlags(f *pflag.FlagSet) (err error) {
 	case t.override && (!t.release || !f.Changed("reason")):
 		return fmt.Errorf("%w: --override applies to a release, and needs its own reason: add --release and --reason",
 			usage.Err)
-	case !slices.Contains([]string{"", "standard", "fine"}, t.req.GetGrade()):
-		return fmt.Errorf("%w: --grade %q: give standard or fine", usage.Err, t.req.GetGrade())
+	case !slices.Contains([]string{"", "standard", "fine", "multiscale"}, t.req.GetGrade()):
+		return fmt.Errorf("%w: --grade %q: give standard, fine or multiscale", usage.Err, t.req.GetGrade())
 	case len(t.pass) > 0 && !t.classes:
 		return fmt.Errorf("%w: --pass applies only to a classifier: add --classes", usage.Err)
 	}

@@ -68,6 +68,25 @@ func printChoice(out io.Writer, model *assayv1.ModelRef, r *assayv1.TeachingRepo
 	default:
 		fmt.Fprintln(out, fallback, "To get fine, run 'assay models install backbone', and teach with --grade fine.")
 	}
+	if cost := r.GetMultiscale(); cost != nil {
+		printMultiscale(out, r.GetGrade() == "multiscale", cost)
+	}
+}
+
+// printMultiscale states what the grade multiscale costs, and suggests that grade unless the model has it.
+func printMultiscale(out io.Writer, hasGrade bool, cost *assayv1.MultiscaleCost) {
+	if !hasGrade {
+		fmt.Fprintln(out, "Your cycle time allows the grade multiscale, which finds more small defects. "+
+			"To try it, teach again with --grade multiscale.")
+	}
+	partTime := cost.GetPartTime().AsDuration().Seconds()
+	fmt.Fprintf(out, "The grade multiscale needs %.2g s for a part, where the grade fine needs %.2g s. "+
+		"The reduced images of passed parts take about %.1f times the storage.\n",
+		partTime, cost.GetFinePartTime().AsDuration().Seconds(), cost.GetImageFactor())
+	if allowed := cost.GetTooSlowFor(); allowed != nil {
+		fmt.Fprintf(out, "Warning: this node seems too slow for the model, which should need at most half of the %s "+
+			"that a part may take. Let a faster peer run it, or teach again with --grade fine.\n", allowed.AsDuration())
+	}
 }
 
 // printInspectedArea says what the model sees of an image, and names the flags that change it.

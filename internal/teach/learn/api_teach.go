@@ -83,6 +83,16 @@ func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 		if r.Choice.Fallback == teach.TooSlow {
 			m.Report.FineCycleTime = durationpb.New(r.Choice.FineCycleTime)
 		}
+		if c := r.Choice.Multiscale; c != nil {
+			m.Report.Multiscale = &assayv1.MultiscaleCost{
+				PartTime:     durationpb.New(c.PartTime),
+				FinePartTime: durationpb.New(c.FinePartTime),
+				ImageFactor:  c.ImageFactor,
+			}
+			if c.TooSlowFor > 0 {
+				m.Report.Multiscale.TooSlowFor = durationpb.New(c.TooSlowFor)
+			}
+		}
 		if r.Rise.Regions > 0 {
 			m.Report.ThresholdRise = &assayv1.ThresholdRise{Regions: int32(r.Rise.Regions), Factor: r.Rise.Factor}
 		}

@@ -102,8 +102,8 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	if grade == "" || grade == taught.Standard {
 		return nil, nil
 	}
-	if grade != taught.Fine {
-		return nil, fmt.Errorf("%w: grade %.40q: use standard or fine", inspection.ErrInvalid, grade)
+	if !grade.NeedsDINO() {
+		return nil, fmt.Errorf("%w: grade %.40q: use standard, fine or multiscale", inspection.ErrInvalid, grade)
 	}
 	file, err := s.deps.Backbone()
 	if errors.Is(err, os.ErrNotExist) {

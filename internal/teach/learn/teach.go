@@ -187,7 +187,7 @@ func (s *Service) trainSurface(
 	}
 	for i, it := range req.items {
 		if !isLearned(out.Images, i) && !objects.isExplained[i] {
-			leftOut.add("the image is unusable or unlike the others, or its defect has no box", it.Name())
+			leftOut.add(whyNotLearned(out.Images, i), it.Name())
 		}
 	}
 	out.Notes = append(out.Notes, leftOut.notes()...)
@@ -223,6 +223,15 @@ func isLearned(screened []worker.ScreenedImage, index int) (learned bool) {
 		learned = learned || crop.Learned
 	}
 	return learned
+}
+
+// whyNotLearned explains why isLearned is false for an image.
+func whyNotLearned(screened []worker.ScreenedImage, index int) string {
+	lacksPixels := func(crop worker.ScreenedImage) bool { return crop.Image == index && crop.LacksPixels }
+	if slices.ContainsFunc(screened, lacksPixels) {
+		return "only a reduced image was kept, and it was made for another grade, size or region"
+	}
+	return "the image is unusable or unlike the others, or its defect has no box"
 }
 
 // checkTeachable returns an error if the recipe uses tiles, if the model was trained outside Assay, or if another
@@ -287,7 +296,7 @@ func inherit(t *worker.TrainTask, base *models.Model) error {
 	if t.Grade != "" && t.Grade != grade {
 		return nil
 	}
-	if t.Grade == "" && grade == taught.Fine {
+	if t.Grade == "" && grade.NeedsDINO() {
 		t.Backbone = files[models.GraphFile]
 	}
 	t.Grade = grade

@@ -14,6 +14,9 @@ type builder struct {
 	backbone onnx.Backbone
 	// scope is a part of every generated tensor name, so that the nodes of several builders can form one graph.
 	scope string
+	// repeat is a further part of the nodes' names, but not of the weights' names. With it, a graph can repeat a stage
+	// without repeating the stage's weights.
+	repeat string
 }
 
 type attrs = map[string]any
@@ -31,7 +34,7 @@ func (b *builder) opWith(op string, a attrs, inputs ...string) string {
 
 // node adds n with the given number of outputs, and returns their names.
 func (b *builder) node(n onnx.Node, outputs int) []string {
-	name := "taught/" + b.scope + n.Op + strconv.Itoa(len(b.Nodes))
+	name := "taught/" + b.repeat + b.scope + n.Op + strconv.Itoa(len(b.Nodes))
 	n.Outputs = []string{name}
 	for i := 1; i < outputs; i++ {
 		n.Outputs = append(n.Outputs, name+"."+strconv.Itoa(i))
@@ -76,6 +79,12 @@ func (b *builder) transpose(x string, perm ...int) string {
 
 func (b *builder) slice(x string, axis, from, to int) string {
 	return b.op("Slice", x, b.ints(from), b.ints(to), b.ints(axis))
+}
+
+// averageSquares shrinks an image of the shape [n, channels, height, width] by averaging squares of side x side pixels.
+func (b *builder) averageSquares(image string, side int) string {
+	square := []int{side, side}
+	return b.opWith("AveragePool", attrs{"kernel_shape": square, "strides": square}, image)
 }
 
 // reduce applies a reduction operator along the last axis, and drops that axis.

@@ -88,7 +88,7 @@ func (e Extractor) sortFeatures(b *builder) (string, error) {
 		}
 	} else {
 		d := e.dinoBuilder(b)
-		state := d.earlyLayers(d.adapt(floatInput))
+		state := d.earlyLayers(d.adapt(e))
 		early := b.unit(d.patchFeatures(state))
 		state = d.lateLayers(state, d.tokens())
 		b.backbone.Second.Bypass = []onnx.Tensor{floatTensor(early, -1, e.Size.Patches(), d.width)}

@@ -53,8 +53,7 @@ func ColourPenalty(a, b []float32, gain float32) float32 {
 // patchColours adds the nodes that compute each patch's colour, of the shape [n, patches, ColourWidth]. They read the
 // output of normalize, in which the masked areas are grey.
 func (e Extractor) patchColours(b *builder) string {
-	patch := []int{Stride, Stride}
-	means := b.opWith("AveragePool", attrs{"kernel_shape": patch, "strides": patch}, floatInput)
+	means := b.averageSquares(e.normalized(), e.Size.patchSide())
 	means = b.transpose(b.reshape(means, -1, 3, e.Size.Patches()), 0, 2, 1)
 	rgb := b.op("Add", b.op("Mul", means, b.scalar(inputStd)), b.scalar(inputMean))
 	grey := b.opWith("ReduceMean", attrs{"axes": []int{-1}}, rgb)

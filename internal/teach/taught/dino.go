@@ -1,6 +1,7 @@
 package taught
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -157,6 +158,7 @@ type dinoBuilder struct {
 	*DINO
 	rows, columns int
 	inInt8        bool
+	isRepeat      bool // isRepeat is true if the graph may already have the same layers for a coarser scale.
 }
 
 func (b dinoBuilder) weight(name string) string {
@@ -180,11 +182,18 @@ func (b dinoBuilder) putWeightsFirst() {
 	b.backbone.Weights = len(shared)
 }
 
-// adapt converts an image that was prepared for EfficientNet into input for DINOv2. It changes the normalisation, and
-// scales the image by 14/16 so that both networks produce the same grid of patches.
-func (b dinoBuilder) adapt(image string) string {
-	const ratio = float32(dinoStride) / Stride
-	x := b.opWith("Resize", attrs{"mode": "linear"}, image, "", b.floats([]float32{1, 1, ratio, ratio}, 4))
+// adapt converts the image that e has normalised for EfficientNet into input for DINOv2. It changes the normalisation,
+// and scales the image so that each of e's patches has dinoStride pixels.
+func (b dinoBuilder) adapt(e Extractor) string {
+	x := e.normalized()
+	switch e.Size.Patch {
+	case finerPatch:
+	case coarserPatch:
+		x = b.averageSquares(x, coarserPatch/dinoStride)
+	default:
+		const ratio = float32(dinoStride) / Stride
+		x = b.opWith("Resize", attrs{"mode": "linear"}, x, "", b.floats([]float32{1, 1, ratio, ratio}, 4))
+	}
 	mean := []float32{0.485, 0.456, 0.406}
 	std := []float32{0.229, 0.224, 0.225}
 	gain := make([]float32, 3)
@@ -203,7 +212,8 @@ func (b dinoBuilder) earlyLayers(image string) string {
 	b.weight("layernorm.weight")
 	b.weight("layernorm.bias")
 	in, out := b.stage("early/", b.embed(image), b.tokens(), 0, dinoMiddle)
-	b.backbone = onnx.Backbone{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{out}}
+	b.backbone.Inputs = append(b.backbone.Inputs, in)
+	b.backbone.Outputs = append(b.backbone.Outputs, out)
 	return out.Name
 }
 
@@ -211,7 +221,10 @@ func (b dinoBuilder) earlyLayers(image string) string {
 // of the shape [n, tokens, width]. The first token must be the class token, and the others may be any of the patches.
 func (b dinoBuilder) lateLayers(state string, tokens int) string {
 	in, out := b.stage("late/", state, tokens, dinoMiddle, dinoLayers)
-	b.backbone.Second = &onnx.SecondStage{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{out}}
+	second := cmp.Or(b.backbone.Second, &onnx.SecondStage{})
+	second.Inputs = append(second.Inputs, in)
+	second.Outputs = append(second.Outputs, out)
+	b.backbone.Second = second
 	b.putWeightsFirst()
 	return out.Name
 }
@@ -221,6 +234,9 @@ func (b dinoBuilder) lateLayers(state string, tokens int) string {
 func (b dinoBuilder) stage(scope, state string, tokens, from, to int) (in, out onnx.Tensor) {
 	outer := b.builder
 	b.builder = &builder{scope: scope}
+	if b.isRepeat {
+		b.repeat = "finer/"
+	}
 	input := b.op("Identity", state)
 	shape := b.op("Shape", input)
 	x := b.reshape(input, -1, b.width)
@@ -239,7 +255,9 @@ func (b dinoBuilder) stage(scope, state string, tokens, from, to int) (in, out o
 	}
 	x = b.op("Reshape", x, shape)
 	outer.Nodes = append(outer.Nodes, b.Nodes...)
-	outer.Weights = append(outer.Weights, b.Weights...)
+	for _, w := range b.Weights {
+		outer.constant(w)
+	}
 	return floatTensor(input, -1, tokens, b.width), floatTensor(x, -1, tokens, b.width)
 }
 

@@ -26,7 +26,7 @@ func TestBoxesSayWhatTheDefectIs(t *testing.T) {
 	// The last two images are not used in training.
 	nearest := slices.Repeat([][]float64{make([]float64, patches)}, images+2)
 	logits := learn(NewSamples(width, read, bags), bags, nearest)
-	if got := logits[images+1]; got[defect] < got[bystander]+1 || got[defect] < Distance(logits[images])+1 {
+	if got := logits[images+1]; got[defect] < got[bystander]+1 || got[defect] < (Size{}).Distance(logits[images])+1 {
 		t.Errorf("logits %.1f: want patch %d well above patch %d and a good image", got, defect, bystander)
 	}
 	if NewLearner(Samples{}, bags[:1], 0) != nil {

@@ -140,8 +140,8 @@ type Bank struct {
 // Lengths returns the number of vectors in each feature map that the graph of Features outputs.
 func (e Extractor) Lengths() []int {
 	lengths := slices.Repeat([]int{e.Size.Patches()}, len(e.Widths()))
-	if e.DINO != nil && e.Int8 {
-		lengths[0] = 0 // Outliers are found in float, so nothing would read the small network's map.
+	if e.DINO != nil && (e.Int8 || e.Size.IsFinerScale()) {
+		lengths[0] = 0 // Outliers are found in float and at the coarsest scale, so nothing would read this map.
 	}
 	if e.DINO != nil {
 		lengths[LateMap]++ // the class token
@@ -161,11 +161,12 @@ func (e Extractor) Features() ([]byte, error) {
 	features := make([]string, len(e.Widths()))
 	hasSmall := e.Lengths()[0] > 0
 	if hasSmall {
+		e.resizeForSmallBackbone(b)
 		copy(features, e.smallFeatures(b))
 	}
 	if e.DINO != nil {
 		d := e.dinoBuilder(b)
-		state := d.earlyLayers(d.adapt(floatInput))
+		state := d.earlyLayers(d.adapt(e))
 		features[EarlyMap] = b.unit(d.patchFeatures(state))
 		features[LateMap] = state
 	}
@@ -215,51 +216,37 @@ func NearestInGroups(patches, width int, bank []float32, groups int) ([]byte, er
 	return onnx.Extend(onnx.Empty("nearest"), b.Extension)
 }
 
-// Graph builds the complete model, with the outputs ScoreOutput [n] and MapOutput [n, 1, height/Stride, width/Stride].
-// A distance d is mapped to the score d / (d + threshold). This is 0.5 at the threshold and never reaches 1, so that
-// large defects can still be ranked.
+// Graph builds the complete model, with the outputs ScoreOutput [n] and MapOutput [n, 1, rows, columns], which has one
+// value for each patch. A distance d is mapped to the score d / (d + threshold). This is 0.5 at the threshold and never
+// reaches 1, so that large defects can still be ranked.
 //
-// A model with classes also outputs their probabilities, as ClassOutput [n, 1+classes, height/Stride, width/Stride].
-func (e Extractor) Graph(s Scorer) ([]byte, error) {
-	e.Labelled = s.ReadsLabelMaps()
-	if err := s.check(pick(e.Widths(), e.BankMaps()), max(len(e.Cells), 1)); err != nil {
-		return nil, err
-	}
-	if e.Selects && (e.Labelled || e.DINO == nil) {
-		return nil, fmt.Errorf(
-			"%w: only a model of grade fine without labels can select patches",
-			inspection.ErrInvalid,
-		)
+// A model with classes also outputs their probabilities, as ClassOutput [n, 1+classes, rows, columns].
+//
+// Graph takes one scorer for each of e.Scales. The first of them has the model's threshold and classes.
+func (e Extractor) Graph(scorers ...Scorer) ([]byte, error) {
+	scales := e.Scales()
+	if len(scorers) != len(scales) {
+		return nil, fmt.Errorf("%w: %d scorers for %d scales", inspection.ErrInvalid, len(scorers), len(scales))
 	}
 	b := &builder{}
 	e.normalize(b)
-	colours, bypass := e.colourInput(b)
-	distance, discolouration, labelMaps := e.distances(b, s, colours)
-	var joined string
-	if e.Labelled {
-		joined = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
+	var outputs []scaleOutputs
+	for i, scale := range scales {
+		out, err := scale.scoreScale(b, scorers[i])
+		if err != nil {
+			return nil, err
+		}
+		outputs = append(outputs, out)
 	}
-	if c := s.DefectHead; c != nil {
-		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), discolouration, joined)
-	}
-	b.Nodes = append(b.Nodes, onnx.Node{
-		Op:      "TopK",
-		Inputs:  []string{distance, b.ints(TopK(e.Size.Patches()))},
-		Outputs: []string{"worst", "where"},
-	})
+	joined := b.joinScales(outputs)
+	s := scorers[0]
 	score := func(d string) string {
 		return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold)))
 	}
-	worst := b.reduce("ReduceMean", "worst")
-	if s.DefectHead != nil {
-		worst = b.reduce("ReduceMean", worst)
-		distance = b.reduce("ReduceMean", b.transpose(distance, 0, 2, 1))
-	}
-	b.output(ScoreOutput, score(worst), -1)
-	b.output(MapOutput, score(distance), -1, 1, e.Size.rows(), e.Size.columns())
-	if len(s.Classes) > 0 {
-		classes := b.transpose(b.op("Softmax", b.dense(joined, s.Naming)), 0, 2, 1)
-		b.output(ClassOutput, classes, -1, 1+len(s.Classes), e.Size.rows(), e.Size.columns())
+	b.output(ScoreOutput, score(joined.distance), -1)
+	b.output(MapOutput, score(joined.patches), -1, 1, e.Size.rows(), e.Size.columns())
+	if joined.classes != "" {
+		b.output(ClassOutput, joined.classes, -1, 1+len(s.Classes), e.Size.rows(), e.Size.columns())
 	}
 	b.Metadata = map[string]string{"assay.taught.threshold": strconv.FormatFloat(s.Threshold, 'g', 6, 64)}
 	if e.DINO != nil {
@@ -270,9 +257,45 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	if e.Selects {
 		b.Metadata[selectsKey] = strconv.Itoa(e.Selected())
 	}
-	b.backbone.Bypass = bypass
 	b.Metadata[onnx.BackboneKey] = b.backbone.String()
 	return e.finish(b, e.DINO == nil)
+}
+
+// scoreScale adds the nodes that judge the normalised image at e's scale.
+func (e Extractor) scoreScale(b *builder, s Scorer) (out scaleOutputs, err error) {
+	e.Labelled = s.ReadsLabelMaps()
+	if err := s.check(pick(e.Widths(), e.BankMaps()), max(len(e.Cells), 1)); err != nil {
+		return out, err
+	}
+	if e.Selects && (e.Labelled || e.DINO == nil) {
+		return out, fmt.Errorf(
+			"%w: only a model of grade fine without labels can select patches",
+			inspection.ErrInvalid,
+		)
+	}
+	colours, bypass := e.colourInput(b)
+	b.backbone.Bypass = append(b.backbone.Bypass, bypass...)
+	distance, discolouration, labelMaps := e.distances(b, s, colours)
+	var features string
+	if e.Labelled {
+		features = b.opWith("Concat", attrs{"axis": 2}, labelMaps...)
+	}
+	patches := e.Size.Patches()
+	if c := s.DefectHead; c != nil {
+		distance = b.classify(*c, b.reshape(distance, -1, 1, patches), discolouration, features)
+	}
+	worst := b.node(onnx.Node{Op: "TopK", Inputs: []string{distance, b.ints(e.Size.topK(patches))}}, 2)[0]
+	out.distance = b.reduce("ReduceMean", worst)
+	if s.DefectHead != nil {
+		out.distance = b.reduce("ReduceMean", out.distance)
+		distance = b.reduce("ReduceMean", b.transpose(distance, 0, 2, 1))
+	}
+	out.patches = b.reshape(distance, -1, 1, e.Size.rows(), e.Size.columns())
+	if len(s.Classes) > 0 {
+		classes := b.transpose(b.op("Softmax", b.dense(features, s.Naming)), 0, 2, 1)
+		out.classes = b.reshape(classes, -1, 1+len(s.Classes), e.Size.rows(), e.Size.columns())
+	}
+	return out, nil
 }
 
 // distances adds the backbone and the search of the memory banks. It returns each patch's anomaly distance, of the
@@ -288,7 +311,7 @@ func (e Extractor) distances(
 		return distance, e.discolouration(b, s, features[0], distance), features[1:]
 	}
 	d := e.dinoBuilder(b)
-	state := d.earlyLayers(d.adapt(floatInput))
+	state := d.earlyLayers(d.adapt(e))
 	earlyFeatures := b.unit(d.patchFeatures(state))
 	early := e.term(b, s, EarlyMap, earlyFeatures, colours)
 	bypass := []onnx.Tensor{floatTensor(early, -1, e.Size.Patches())}
@@ -301,7 +324,7 @@ func (e Extractor) distances(
 		labelMaps = []string{earlyFeatures, lateFeatures}
 		bypass = append(bypass, floatTensor(earlyFeatures, -1, e.Size.Patches(), d.width))
 	}
-	b.backbone.Second.Bypass = bypass
+	b.backbone.Second.Bypass = append(b.backbone.Second.Bypass, bypass...)
 	return distance, discolouration, labelMaps
 }
 
@@ -403,9 +426,32 @@ func (e Extractor) normalize(b *builder) {
 		{
 			Op:      "Mul",
 			Inputs:  []string{"taught/centred", b.constant(gain)},
-			Outputs: []string{floatInput},
+			Outputs: []string{e.normalized()},
 		},
 	}
+}
+
+// normalized names the output of normalize. It is the small network's input, if its patches have Stride pixels.
+func (e Extractor) normalized() string {
+	if e.Size.Patch == 0 {
+		return floatInput
+	}
+	return "taught/normalized"
+}
+
+// resizeForSmallBackbone makes the small network's input, unless normalize has done so.
+func (e Extractor) resizeForSmallBackbone(b *builder) {
+	if e.normalized() == floatInput {
+		return
+	}
+	// Resize rounds the new size down, so the ratio is slightly raised.
+	ratio := (Stride + 1e-3) / float32(e.Size.Patch)
+	b.First = append(b.First, onnx.Node{
+		Op:         "Resize",
+		Inputs:     []string{e.normalized(), "", b.floats([]float32{1, 1, ratio, ratio}, 4)},
+		Outputs:    []string{floatInput},
+		Attributes: attrs{"mode": "linear"},
+	})
 }
 
 // smallFeatures adds the nodes that compute the feature maps of the small built-in network, as Widths lists them. Each
@@ -423,14 +469,23 @@ func (e Extractor) smallFeatures(b *builder) []string {
 }
 
 func (e Extractor) dinoBuilder(b *builder) dinoBuilder {
-	return dinoBuilder{builder: b, DINO: e.DINO, rows: e.Size.rows(), columns: e.Size.columns(), inInt8: e.Int8}
+	return dinoBuilder{
+		builder:  b,
+		DINO:     e.DINO,
+		rows:     e.Size.rows(),
+		columns:  e.Size.columns(),
+		inInt8:   e.Int8,
+		isRepeat: e.Size.IsFinerScale(),
+	}
 }
 
 // finish encodes b's graph as an ONNX file. If `small` is true, the graph is appended to the small built-in backbone.
 func (e Extractor) finish(b *builder, small bool) ([]byte, error) {
-	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
+	s := e.Size
+	if side := e.Scales()[0].Size.patchSide(); min(s.Width, s.Height) < side || s.Width%side != 0 ||
+		s.Height%side != 0 {
 		return nil, fmt.Errorf("%w: an input of %d x %d px: want multiples of %d",
-			inspection.ErrInvalid, s.Width, s.Height, Stride)
+			inspection.ErrInvalid, s.Width, s.Height, side)
 	}
 	if !small {
 		return onnx.Extend(onnx.Empty("taught"), b.Extension)
@@ -450,10 +505,8 @@ func (e Extractor) markSmallBackbone(b *builder) error {
 	if err != nil {
 		return err
 	}
-	b.backbone = onnx.Backbone{
-		Inputs:  []onnx.Tensor{floatTensor(floatInput, -1, 3, e.Size.Height, e.Size.Width)},
-		Outputs: []onnx.Tensor{floatTensor("features", -1, Channels, e.Size.rows(), e.Size.columns())},
-		Weights: file.Weights,
-	}
+	b.backbone.Inputs = []onnx.Tensor{floatTensor(floatInput, -1, 3, e.Size.Height, e.Size.Width)}
+	b.backbone.Outputs = []onnx.Tensor{floatTensor("features", -1, Channels, e.Size.rows(), e.Size.columns())}
+	b.backbone.Weights = file.Weights
 	return nil
 }

@@ -77,7 +77,7 @@ func (e Extractor) Manifest(decode models.Decode, good, defective int, classes [
 		description += fmt.Sprintf(" and %d with defects", defective)
 	}
 	if e.DINO != nil {
-		description += ", grade fine"
+		description += ", grade " + string(e.Grade())
 		license = "the backbone is DINOv2-small, Apache-2.0"
 	}
 	labels := Anomaly

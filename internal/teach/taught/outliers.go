@@ -34,7 +34,7 @@ func RobustDistance(nearest []float32, images int) float64 {
 		slices.Sort(sorted)
 		patches = append(patches, max(1-float64(sorted[images-1-images/3]), 0))
 	}
-	return Distance(patches)
+	return Size{}.Distance(patches)
 }
 
 // Embedding summarises a whole image as the mean of its patches' feature vectors.

@@ -101,7 +101,7 @@ func TestPeakBoxHoldsOnlyTheHighestBlob(t *testing.T) {
 		1, 1, 9, 1,
 		1, 4, 1, 6,
 	}
-	got := Size{4 * Stride, 3 * Stride}.PeakBox(values, inspection.Size{Width: 400, Height: 30})
+	got := Size{Width: 4 * Stride, Height: 3 * Stride}.PeakBox(values, inspection.Size{Width: 400, Height: 30})
 	if want := (inspection.Box{X1: 200, Y1: 10, X2: 400, Y2: 30}); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -27,9 +27,9 @@ func Distances(nearest []float32, images, own int) []float64 {
 	return out
 }
 
-// Distance returns an image's anomaly distance: the mean of the highest 1 % of its patches' distances.
-func Distance(patches []float64) float64 {
-	worst := slices.Sorted(slices.Values(patches))[len(patches)-TopK(len(patches)):]
+// Distance returns an image's anomaly distance at the scale s: the mean of the highest of its patches' distances.
+func (s Size) Distance(patches []float64) float64 {
+	worst := slices.Sorted(slices.Values(patches))[len(patches)-s.topK(len(patches)):]
 	sum := 0.0
 	for _, d := range worst {
 		sum += d
@@ -42,9 +42,15 @@ func ScoreOf(distance, threshold float64) float64 {
 	return distance / (distance + threshold)
 }
 
-// TopK returns how many of an image's most anomalous patches determine its score. This is 1 % of the patches, but at
-// least one.
-func TopK(patches int) int { return max((patches+50)/100, 1) }
+// topK returns how many of an image's most anomalous patches determine its score. This is 1 % of the patches, but at
+// least one. The finer scale is meant for small defects, so it takes only 0.6 %, which is 6 of 1,024 patches.
+func (s Size) topK(patches int) int {
+	perMille := 10
+	if s.IsFinerScale() {
+		perMille = 6
+	}
+	return max((patches*perMille+500)/1000, 1)
+}
 
 // BankWeight returns the weight of a feature map: 1 over the median distance of the good images. Weighting puts all
 // feature maps on the same scale, so that their distances can be averaged.

@@ -1076,8 +1076,8 @@ type TeachCollectionRequest struct {
 	NewProduct *NewProduct `protobuf:"bytes,11,opt,name=new_product,json=newProduct,proto3" json:"new_product,omitempty"`
 	// The tool whose model is taught. It may be empty if the recipe has only one model that is taught or still missing.
 	Tool string `protobuf:"bytes,3,opt,name=tool,proto3" json:"tool,omitempty"`
-	// standard (faster) or fine (more accurate). Teaching again keeps the grade by default. A first version gets fine if
-	// that is fast enough, or standard if the request has only a `size`.
+	// standard, fine or multiscale, from the fastest to the most accurate. Teaching again keeps the grade by default. A
+	// first version gets fine if that is fast enough, or standard if the request has only a `size`.
 	Grade string `protobuf:"bytes,4,opt,name=grade,proto3" json:"grade,omitempty"`
 	// The side of the model's input in px. By default, teaching again keeps the size, unless the grade changes.
 	Size int32 `protobuf:"varint,12,opt,name=size,proto3" json:"size,omitempty"`

@@ -777,7 +777,7 @@ type TeachingReport struct {
 	FalseCalls int32 `protobuf:"varint,5,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
 	// The number of defects that are marked with a box in the training images.
 	Boxes int32 `protobuf:"varint,6,opt,name=boxes,proto3" json:"boxes,omitempty"`
-	// The model's grade: standard or fine.
+	// The model's grade: standard, fine or multiscale.
 	Grade string `protobuf:"bytes,70,opt,name=grade,proto3" json:"grade,omitempty"`
 	// The size of the model's input, in px.
 	Width  int32 `protobuf:"varint,71,opt,name=width,proto3" json:"width,omitempty"`
@@ -819,7 +819,10 @@ type TeachingReport struct {
 	BackgroundPainted bool `protobuf:"varint,30,opt,name=background_painted,json=backgroundPainted,proto3" json:"background_painted,omitempty"`
 	// How far a new product's parts may be turned, in degrees, if all good parts point the same way. Otherwise it is 0.
 	// To allow any angle, repeat the request with `any_angle`.
-	MaxAngleDeg   float64 `protobuf:"fixed64,31,opt,name=max_angle_deg,json=maxAngleDeg,proto3" json:"max_angle_deg,omitempty"`
+	MaxAngleDeg float64 `protobuf:"fixed64,31,opt,name=max_angle_deg,json=maxAngleDeg,proto3" json:"max_angle_deg,omitempty"`
+	// Set if the model has the grade multiscale. For a model of the grade fine, it is set to suggest the grade
+	// multiscale, because the stated cycle time and the size of the images allow that grade.
+	Multiscale    *MultiscaleCost `protobuf:"bytes,74,opt,name=multiscale,proto3,oneof" json:"multiscale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1029,6 +1032,87 @@ func (x *TeachingReport) GetMaxAngleDeg() float64 {
 	return 0
 }
 
+func (x *TeachingReport) GetMultiscale() *MultiscaleCost {
+	if x != nil {
+		return x.Multiscale
+	}
+	return nil
+}
+
+// What the grade multiscale costs, compared with the grade fine.
+type MultiscaleCost struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The time for one part in the grade multiscale, on one core of this node.
+	PartTime *durationpb.Duration `protobuf:"bytes,1,opt,name=part_time,json=partTime,proto3" json:"part_time,omitempty"`
+	// The same time in the grade fine.
+	FinePartTime *durationpb.Duration `protobuf:"bytes,2,opt,name=fine_part_time,json=finePartTime,proto3" json:"fine_part_time,omitempty"`
+	// How many times as many pixels a reduced image has.
+	ImageFactor float64 `protobuf:"fixed64,3,opt,name=image_factor,json=imageFactor,proto3" json:"image_factor,omitempty"`
+	// Set if the grade multiscale needs more than half of the time that the line allows for a part. That time is the
+	// request's cycle time, or else the recipe's budget, or else one second.
+	TooSlowFor    *durationpb.Duration `protobuf:"bytes,4,opt,name=too_slow_for,json=tooSlowFor,proto3,oneof" json:"too_slow_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MultiscaleCost) Reset() {
+	*x = MultiscaleCost{}
+	mi := &file_assay_v1_products_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MultiscaleCost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MultiscaleCost) ProtoMessage() {}
+
+func (x *MultiscaleCost) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MultiscaleCost.ProtoReflect.Descriptor instead.
+func (*MultiscaleCost) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MultiscaleCost) GetPartTime() *durationpb.Duration {
+	if x != nil {
+		return x.PartTime
+	}
+	return nil
+}
+
+func (x *MultiscaleCost) GetFinePartTime() *durationpb.Duration {
+	if x != nil {
+		return x.FinePartTime
+	}
+	return nil
+}
+
+func (x *MultiscaleCost) GetImageFactor() float64 {
+	if x != nil {
+		return x.ImageFactor
+	}
+	return 0
+}
+
+func (x *MultiscaleCost) GetTooSlowFor() *durationpb.Duration {
+	if x != nil {
+		return x.TooSlowFor
+	}
+	return nil
+}
+
 // Says how much a model's threshold was raised because each part has many regions or views. Every extra region is
 // another chance to flag a good part wrongly.
 type ThresholdRise struct {
@@ -1044,7 +1128,7 @@ type ThresholdRise struct {
 
 func (x *ThresholdRise) Reset() {
 	*x = ThresholdRise{}
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1140,7 @@ func (x *ThresholdRise) String() string {
 func (*ThresholdRise) ProtoMessage() {}
 
 func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1153,7 @@ func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThresholdRise.ProtoReflect.Descriptor instead.
 func (*ThresholdRise) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ThresholdRise) GetRegions() int32 {
@@ -1096,7 +1180,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1192,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1205,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -1142,7 +1226,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1154,7 +1238,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1167,7 +1251,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetTeachingProgressResponse) GetDone() int32 {
@@ -1196,7 +1280,7 @@ type CancelTeachingRequest struct {
 
 func (x *CancelTeachingRequest) Reset() {
 	*x = CancelTeachingRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1208,7 +1292,7 @@ func (x *CancelTeachingRequest) String() string {
 func (*CancelTeachingRequest) ProtoMessage() {}
 
 func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1221,7 +1305,7 @@ func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
 func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelTeachingRequest) GetName() string {
@@ -1246,7 +1330,7 @@ type CancelTeachingResponse struct {
 
 func (x *CancelTeachingResponse) Reset() {
 	*x = CancelTeachingResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1342,7 @@ func (x *CancelTeachingResponse) String() string {
 func (*CancelTeachingResponse) ProtoMessage() {}
 
 func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1355,7 @@ func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
 func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
 }
 
 // A training image, compared with the others.
@@ -1312,7 +1396,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1408,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1421,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -1462,7 +1546,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1558,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1571,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -1515,7 +1599,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1611,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1624,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -1584,7 +1668,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1596,7 +1680,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1609,7 +1693,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -1692,7 +1776,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
-	" \x01(\tR\x06serial\"\xc4\a\n" +
+	" \x01(\tR\x06serial\"\x92\b\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -1724,9 +1808,20 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\tinspected\x18\x16 \x03(\v2\x0f.assay.v1.PointR\tinspected\x12'\n" +
 	"\x0finspected_image\x18\x17 \x01(\x05R\x0einspectedImage\x12-\n" +
 	"\x12background_painted\x18\x1e \x01(\bR\x11backgroundPainted\x12\"\n" +
-	"\rmax_angle_deg\x18\x1f \x01(\x01R\vmaxAngleDegB\x12\n" +
+	"\rmax_angle_deg\x18\x1f \x01(\x01R\vmaxAngleDeg\x12=\n" +
+	"\n" +
+	"multiscale\x18J \x01(\v2\x18.assay.v1.MultiscaleCostH\x02R\n" +
+	"multiscale\x88\x01\x01B\x12\n" +
 	"\x10_fine_cycle_timeB\x11\n" +
-	"\x0f_threshold_rise\"A\n" +
+	"\x0f_threshold_riseB\r\n" +
+	"\v_multiscale\"\xff\x01\n" +
+	"\x0eMultiscaleCost\x126\n" +
+	"\tpart_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\bpartTime\x12?\n" +
+	"\x0efine_part_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\ffinePartTime\x12!\n" +
+	"\fimage_factor\x18\x03 \x01(\x01R\vimageFactor\x12@\n" +
+	"\ftoo_slow_for\x18\x04 \x01(\v2\x19.google.protobuf.DurationH\x00R\n" +
+	"tooSlowFor\x88\x01\x01B\x0f\n" +
+	"\r_too_slow_for\"A\n" +
 	"\rThresholdRise\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\x05R\aregions\x12\x16\n" +
 	"\x06factor\x18\x02 \x01(\x01R\x06factor\"0\n" +
@@ -1796,7 +1891,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_assay_v1_products_proto_goTypes = []any{
 	(ImageWarning)(0),                   // 0: assay.v1.ImageWarning
 	(*ListProductsRequest)(nil),         // 1: assay.v1.ListProductsRequest
@@ -1809,60 +1904,65 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*RuleChange)(nil),                  // 8: assay.v1.RuleChange
 	(*LabelledFile)(nil),                // 9: assay.v1.LabelledFile
 	(*TeachingReport)(nil),              // 10: assay.v1.TeachingReport
-	(*ThresholdRise)(nil),               // 11: assay.v1.ThresholdRise
-	(*GetTeachingProgressRequest)(nil),  // 12: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 13: assay.v1.GetTeachingProgressResponse
-	(*CancelTeachingRequest)(nil),       // 14: assay.v1.CancelTeachingRequest
-	(*CancelTeachingResponse)(nil),      // 15: assay.v1.CancelTeachingResponse
-	(*ScreenedImage)(nil),               // 16: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 17: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 18: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 19: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 20: assay.v1.ModelRef
-	(*Rate)(nil),                        // 21: assay.v1.Rate
-	(*Thresholds)(nil),                  // 22: assay.v1.Thresholds
-	(*Box)(nil),                         // 23: assay.v1.Box
-	(ImageFormat)(0),                    // 24: assay.v1.ImageFormat
-	(*durationpb.Duration)(nil),         // 25: google.protobuf.Duration
-	(*Point)(nil),                       // 26: assay.v1.Point
-	(*Pose)(nil),                        // 27: assay.v1.Pose
+	(*MultiscaleCost)(nil),              // 11: assay.v1.MultiscaleCost
+	(*ThresholdRise)(nil),               // 12: assay.v1.ThresholdRise
+	(*GetTeachingProgressRequest)(nil),  // 13: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 14: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 15: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 16: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 17: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 18: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 19: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 20: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 21: assay.v1.ModelRef
+	(*Rate)(nil),                        // 22: assay.v1.Rate
+	(*Thresholds)(nil),                  // 23: assay.v1.Thresholds
+	(*Box)(nil),                         // 24: assay.v1.Box
+	(ImageFormat)(0),                    // 25: assay.v1.ImageFormat
+	(*durationpb.Duration)(nil),         // 26: google.protobuf.Duration
+	(*Point)(nil),                       // 27: assay.v1.Point
+	(*Pose)(nil),                        // 28: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	20, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	21, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	6,  // 2: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
 	4,  // 3: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
-	21, // 4: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	21, // 5: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	22, // 4: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	22, // 5: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
 	7,  // 6: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
 	7,  // 7: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
 	5,  // 8: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
-	22, // 9: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	22, // 10: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
-	23, // 11: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	24, // 12: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
-	25, // 13: assay.v1.TeachingReport.fine_cycle_time:type_name -> google.protobuf.Duration
-	25, // 14: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	26, // 15: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
-	11, // 16: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
-	26, // 17: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
-	0,  // 18: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	23, // 19: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	23, // 20: assay.v1.ScreenedImage.object:type_name -> assay.v1.Box
-	27, // 21: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	1,  // 22: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	12, // 23: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	14, // 24: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	17, // 25: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	2,  // 26: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	13, // 27: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	15, // 28: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	18, // 29: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	26, // [26:30] is the sub-list for method output_type
-	22, // [22:26] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	23, // 9: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	23, // 10: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	24, // 11: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	25, // 12: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	26, // 13: assay.v1.TeachingReport.fine_cycle_time:type_name -> google.protobuf.Duration
+	26, // 14: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	27, // 15: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	12, // 16: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
+	27, // 17: assay.v1.TeachingReport.inspected:type_name -> assay.v1.Point
+	11, // 18: assay.v1.TeachingReport.multiscale:type_name -> assay.v1.MultiscaleCost
+	26, // 19: assay.v1.MultiscaleCost.part_time:type_name -> google.protobuf.Duration
+	26, // 20: assay.v1.MultiscaleCost.fine_part_time:type_name -> google.protobuf.Duration
+	26, // 21: assay.v1.MultiscaleCost.too_slow_for:type_name -> google.protobuf.Duration
+	0,  // 22: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	24, // 23: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	24, // 24: assay.v1.ScreenedImage.object:type_name -> assay.v1.Box
+	28, // 25: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	1,  // 26: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	13, // 27: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	15, // 28: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	18, // 29: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	2,  // 30: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	14, // 31: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	16, // 32: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	19, // 33: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	30, // [30:34] is the sub-list for method output_type
+	26, // [26:30] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -1874,14 +1974,15 @@ func file_assay_v1_products_proto_init() {
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_products_proto_msgTypes[9].OneofWrappers = []any{}
-	file_assay_v1_products_proto_msgTypes[15].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[10].OneofWrappers = []any{}
+	file_assay_v1_products_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

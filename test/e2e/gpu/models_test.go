@@ -62,14 +62,21 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 }
 
 // A model of the grade fine that was taught from good parts selects patches, with operators that no other model has.
+// The grade multiscale also runs its backbone twice, and joins the results.
 func TestSelectingModelGivesTheVerdictsOfTheCPU(t *testing.T) {
+	for grade, size := range map[string]string{"fine": "128", "multiscale": "224"} {
+		t.Run(grade, func(t *testing.T) { compareSelectingModel(t, grade, size) })
+	}
+}
+
+func compareSelectingModel(t *testing.T, grade, size string) {
 	const name = "cover"
 	images := t.TempDir()
 	// With ten images, most patches of a golden image are in the memory bank, and tie for the last selected places.
 	testutil.NoError(t, parts.Write(images, 0, slices.Repeat([]parts.Defect{parts.Good}, 10)))
 	backbone := testutil.TempFile(t, teach.BackboneFile, taughttest.Backbone(t))
 	teacher := testutil.NewEmptyChildNode(t, "models.dir="+filepath.Dir(backbone)).Start()
-	teacher.Teach("--grade=fine", "--size=128", "--align=none", "--name", name, images)
+	teacher.Teach("--grade", grade, "--size", size, "--align=none", "--name", name, images)
 	taught := teacher.DownloadModels(name)
 	teacher.Stop()
 	compareWithCPU(t, func(n *testutil.Node) (covers []part) {

@@ -168,4 +168,12 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 	if _, bad := b.decidedCrops(r); bad != 1 {
 		t.Errorf("got %v, want the escape learned from its reduced image", r.GetNotes())
 	}
+
+	// A model with a larger input must not learn from an enlarged image.
+	larger := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Decisions: true, Size: 448, NoDraft: true}
+	r = must(assayv1.NewCollectionServiceClient(b.Conn()).TeachCollection(t.Context(), larger))
+	testutil.WantText(t, strings.Join(r.GetNotes(), "\n"), "only a reduced image was kept, and it was made for another")
+	if _, bad := b.decidedCrops(r); bad != 0 {
+		t.Error("the larger model has learned the reduced image")
+	}
 }

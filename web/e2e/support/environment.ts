@@ -33,5 +33,5 @@ export const dataDir = pathFrom('INSPECTION_DATA') ?? resolve(root, '../shared/d
 /** The text model that scripts/text-model.sh has installed. */
 export const textModel = resolve(root, '.tools/text-model/inference.onnx')
 
-/** The output of `make fine MODELS=DIR`. With it, teach-photos.spec.ts teaches grade fine, and collection-photos.spec.ts runs. */
+/** The output of `make fine MODELS=DIR`. With it, teach-photos.spec.ts teaches grade fine, and the tests that need it run. */
 export const fineModelsDir = pathFrom('E2E_FINE_MODELS')

@@ -28,6 +28,8 @@ func screen(m *teach.Model, set trainingSet) map[string]ScreenedImage {
 			Warnings: []ImageWarning{WarnUnusable},
 			Detail:   reason,
 			Guard:    set.guards[name],
+
+			LacksPixels: set.lacksPixels[name],
 		}
 	}
 	var resized []*image.NRGBA
@@ -138,6 +140,8 @@ type ScreenedImage struct {
 
 	// Guard is set if one of the locator's guards has refused the image, or if an object is left out.
 	Guard inspection.ProblemCode
+	// LacksPixels is true if the image was kept reduced, for a model with another input. It is never enlarged.
+	LacksPixels bool
 
 	GuessOnBackground bool // GuessOnBackground is true if the box in Guess lies mostly outside the part.
 	Doubtful          bool // Doubtful is true if the image's score suggests that its label is wrong.

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -24,7 +25,7 @@ type TrainTask struct {
 	Parts map[string]string
 	// Grade selects the kind of model, such as "standard" or "fine". If it is empty, teach.Train chooses one.
 	Grade    taught.Grade
-	Backbone []byte // Backbone is the pretrained network for a taught.Fine model.
+	Backbone []byte // Backbone is the pretrained network for a grade that needs one.
 
 	Recipes map[string]*inspection.Recipe // the recipes that define how frames are cropped, by name
 	// AsksChooser is true if a Chooser picks the threshold. ForChooser lists further frames to score for it.
@@ -144,6 +145,8 @@ type trainingSet struct {
 	skipped map[string]string
 	// guards contains the code of the locator's guard for each skipped image that the locator has refused.
 	guards map[string]inspection.ProblemCode
+	// lacksPixels is ScreenedImage.LacksPixels for each skipped image.
+	lacksPixels map[string]bool
 }
 
 // addImages adds the images to req.
@@ -153,6 +156,8 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 		sizes:   map[string]inspection.Size{},
 		skipped: map[string]string{},
 		guards:  map[string]inspection.ProblemCode{},
+
+		lacksPixels: map[string]bool{},
 	}
 	var good []Example
 	for _, e := range t.New {
@@ -293,6 +298,7 @@ func (s trainingSet) noteSkipped(m *teach.Model) {
 func (s trainingSet) skip(name string, why error) {
 	s.skipped[name] = why.Error()
 	s.guards[name] = inspection.GuardOf(why)
+	s.lacksPixels[name] = errors.Is(why, inspection.ErrReduced)
 }
 
 // scoreForChooser runs m on each frame of t.ForChooser that is not yet in `scores`, and adds its score.

@@ -136,6 +136,7 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
           ) : (
             fallback && <MissingBackbone teaching={teaching} />
           )}
+          <Multiscale report={report} teaching={teaching} />
           <Fold title={text.advancedResult}>
             <p>
               {text.gradeAndSize(
@@ -165,6 +166,34 @@ function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingRepor
         </div>
       </div>
     </Card>
+  )
+}
+
+/** What the grade Multiscale costs. For a model of the grade Fine, this suggests that grade. */
+function Multiscale({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
+  const text = useTexts(texts).multiscale
+  const cost = report.multiscale
+  if (!cost) return null
+  const isChosen = report.grade === 'multiscale'
+  const seconds = (duration: string | null) => Number(parseFloat(duration ?? '0').toPrecision(2))
+  const storage = Number(cost.imageFactor.toFixed(1))
+  return (
+    <Note tone={cost.tooSlowFor ? 'warning' : 'neutral'}>
+      <p>
+        {isChosen ? text.chosen : text.suggested}{' '}
+        {text.cost(seconds(cost.partTime), seconds(cost.finePartTime), storage)}
+      </p>
+      {cost.tooSlowFor && <p>{text.tooSlow(parseFloat(cost.tooSlowFor))}</p>}
+      {!isChosen && teaching.isCurrent && (
+        <button
+          className="button-secondary"
+          disabled={teaching.request.busy}
+          onClick={() => teaching.teachWith({ grade: 'multiscale' })}
+        >
+          {text.teach}
+        </button>
+      )}
+    </Note>
   )
 }
 

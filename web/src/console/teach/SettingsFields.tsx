@@ -50,6 +50,7 @@ export function SettingsFields({ teaching, share = 10, ignoresColour = false }: 
             <option value="standard">{text.grades.standard}</option>
             <option value="fast">{text.fast}</option>
             {hasBackbone && <option value="fine">{text.fine}</option>}
+            {hasBackbone && <option value="multiscale">{text.multiscale.option}</option>}
           </select>
         </Field>
         <InstallAddon kind="backbone" />

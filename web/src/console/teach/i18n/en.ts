@@ -24,9 +24,21 @@ export const en = {
   station: 'Take images from',
   noStation: 'Files only',
   grade: 'Model grade',
-  grades: byValue({ standard: 'Standard', fine: 'Fine' }),
+  grades: byValue({ standard: 'Standard', fine: 'Fine', multiscale: 'Multiscale' }),
   fast: 'Standard at 256 px: faster, less accurate',
   fine: 'Fine: slower, more accurate',
+  multiscale: {
+    option: 'Multiscale: much slower, finds more small defects',
+    suggested: 'Your cycle time allows the grade Multiscale, which finds more small defects.',
+    cost: (seconds: number, fineSeconds: number, storage: number) =>
+      `It needs ${seconds} s for a part, where the grade Fine needs ${fineSeconds} s. ` +
+      `The reduced images of passed parts take about ${storage} times the storage.`,
+    chosen: 'The model has the grade Multiscale.',
+    tooSlow: (seconds: number) =>
+      `This node seems too slow for the model, which should need at most half of the ${seconds} s that a part may take. ` +
+      'Let a faster node run it, or teach again with the grade Fine.',
+    teach: 'Teach with Multiscale',
+  },
   images: 'Images',
   imagesOf: { good: 'Images of good parts', bad: 'Images of bad parts' },
   drop: {

@@ -21,9 +21,21 @@ export const zh: typeof en = {
   station: '图像来源',
   noStation: '仅文件',
   grade: '模型等级',
-  grades: { standard: '标准', fine: '精细' },
+  grades: { standard: '标准', fine: '精细', multiscale: '多尺度' },
   fast: '标准（256 px）：更快，精度略低',
   fine: '精细：较慢，更准确',
+  multiscale: {
+    option: '多尺度：慢得多，能检出更多小缺陷',
+    suggested: '当前节拍允许使用“多尺度”等级，它能检出更多小缺陷。',
+    cost: (seconds, fineSeconds, storage) =>
+      `每个工件需要 ${seconds} 秒，而“精细”等级需要 ${fineSeconds} 秒。` +
+      `合格工件的缩减图像约占用 ${storage} 倍的存储空间。`,
+    chosen: '模型等级为“多尺度”。',
+    tooSlow: (seconds) =>
+      `每个工件可用 ${seconds} 秒，模型最多只应占用其中一半，本节点似乎太慢。` +
+      '请由更快的节点运行该模型，或改用“精细”等级重新示教。',
+    teach: '用“多尺度”示教',
+  },
   images: '图像',
   imagesOf: { good: '良品图像', bad: '不良品图像' },
   drop: { good: '良品：将图像拖到此处。', bad: '不良品（如有）：将图像拖到此处。' },
