@@ -42,7 +42,7 @@ test('teaching suggests the grade Multiscale, and states what it costs', async (
   await expect(report).not.toContainText('too slow')
 
   await page.getByLabel('Seconds from one part to the next').fill('0.01')
-  await submit(review, 'Teach')
+  await submit(review, 'Teach again')
   await expect(report).toContainText('This node seems too slow for the model')
   await auditConsole(review, 'multiscale-too-slow', { findFaults: axeViolations })
 })
