@@ -116,7 +116,12 @@ func TestBadPartsKeepAllPatchesAndTheProposalSaysSo(t *testing.T) {
 }
 
 // Each cell has its own early and late banks, and the int8 graph has its own folded weights and its own selection.
-func TestBothGraphsOfADividedFineModelAgree(t *testing.T) {
+func TestBothGraphsOfADividedModelAgree(t *testing.T) {
+	t.Run("fine", func(t *testing.T) { testDividedModel(t, trainFine) })
+	t.Run("multiscale", func(t *testing.T) { testDividedModel(t, trainMultiscale) })
+}
+
+func testDividedModel(t *testing.T, train func(*testing.T, Request) *Model) {
 	surface := func(seed int, roughSpot image.Rectangle) image.Image {
 		return grain(seed, func(p image.Point) float64 {
 			if p.X >= 80 || p.In(roughSpot) {
@@ -126,7 +131,7 @@ func TestBothGraphsOfADividedFineModelAgree(t *testing.T) {
 		})
 	}
 	text := dividedRecipe("128, 128", "0, 0, 128, 128", 1, 2)
-	m := trainFine(t, dividedRequest(t, text, 10, func(n int) image.Image { return surface(n, image.Rectangle{}) }))
+	m := train(t, dividedRequest(t, text, 10, func(n int) image.Image { return surface(n, image.Rectangle{}) }))
 	files, _ := filesOf(t, m)
 	if files[taught.Int8File] == nil {
 		t.Fatalf("the version has no int8 graph, whose scores differ by %.3f", m.Int8Deviation)
