@@ -101,7 +101,8 @@ func (r Request) choose(plan planner) (*Model, error) {
 func (r Request) multiscaleCost(m *Model, plan planner) (cost *MultiscaleCost, err error) {
 	isLarge := len(m.Frames) > 0 && m.Frames[0].Width*m.Frames[0].Height >= minMultiscalePixels
 	// The grade multiscale is several times slower than the grade fine, so a short cycle time needs no measurement.
-	maySuggest := m.Grade == taught.Fine && isLarge && r.CycleTime >= 4*m.Choice.PartTime
+	// With memory banks for each cell, a model of that grade could exceed the size limit of a version.
+	maySuggest := m.Grade == taught.Fine && isLarge && r.CycleTime >= 4*m.Choice.PartTime && len(r.Cells) == 0
 	if m.Choice.PartTime == 0 || m.Grade != taught.Multiscale && !maySuggest {
 		return nil, nil //nolint:nilnil // most models have no such cost
 	}
@@ -117,17 +118,22 @@ func (r Request) multiscaleCost(m *Model, plan planner) (cost *MultiscaleCost, e
 		fine, multiscale = other, m
 	}
 	cost = &MultiscaleCost{
-		PartTime:     multiscale.Choice.PartTime,
 		FinePartTime: fine.Choice.PartTime,
 		ImageFactor:  float64(multiscale.Size.Width*multiscale.Size.Height) / float64(fine.Size.Width*fine.Size.Height),
 	}
-	if allowed := cmp.Or(r.CycleTime, r.Budget, DefaultCycleTime); 2*cost.PartTime > allowed {
-		if maySuggest {
-			return nil, nil //nolint:nilnil // as above
-		}
-		cost.TooSlowFor = allowed
+	r.setMultiscaleTime(cost, multiscale.Choice.PartTime)
+	if maySuggest && cost.TooSlowFor > 0 {
+		return nil, nil //nolint:nilnil // as above
 	}
 	return cost, nil
+}
+
+// setMultiscaleTime sets cost.PartTime, and notes whether that is too slow for the line.
+func (r Request) setMultiscaleTime(cost *MultiscaleCost, partTime time.Duration) {
+	cost.PartTime = partTime
+	if allowed := cmp.Or(r.CycleTime, r.Budget, DefaultCycleTime); 2*partTime > allowed {
+		cost.TooSlowFor = allowed
+	}
 }
 
 // sideFor returns the side of the input, in px, that the request gives a model of a grade.

@@ -138,6 +138,7 @@ func TestMultiscaleIsSuggestedButNeverChosen(t *testing.T) {
 		"too little time":    {Request{CycleTime: 999 * time.Millisecond}, large, nil},
 		"two views":          {Request{CycleTime: time.Second, RunsPerPart: 2}, large, nil},
 		"no stated time":     {Request{Budget: time.Minute}, large, nil},
+		"a divided region":   {Request{CycleTime: time.Minute, Cells: models.Cells{"a", "b"}}, large, nil},
 		"a small area":       {Request{CycleTime: time.Minute}, large - 1, nil},
 		"the grade standard": {Request{Grade: taught.Standard, CycleTime: time.Minute}, large, nil},
 		"chosen":             {Request{Grade: taught.Multiscale}, 1, &cost},

@@ -245,7 +245,9 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		if err != nil {
 			return nil, err
 		}
-		m.Choice = req.timed(m.Choice, took)
+		if m.Choice = req.timed(m.Choice, took); m.Grade == taught.Multiscale {
+			req.setMultiscaleTime(m.Choice.Multiscale, m.Choice.PartTime)
+		}
 	}
 	return m, nil
 }

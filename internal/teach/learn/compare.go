@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -86,6 +87,11 @@ func (s *Service) trainAndCompare(
 	out.Comparison = c.report(trained.Draft)
 	out.Comparison.ActiveVersion = p.model.Ref.Version
 	out.suspects = c.suspects(trained.Draft)
+	if n := c.unscoredReduced(trained.Draft); n > 0 {
+		out.Notes = append(out.Notes, fmt.Sprintf("The new version cannot judge %d of the line's last %d parts, "+
+			"because their images were reduced for another grade, size or region. Its threshold and its share of "+
+			"flagged parts are estimated from the other parts, so watch that share after the release.", n, len(c.line)))
+	}
 	files, err := p.model.Contents()
 	if note := teach.SlowdownNote(files, trained.Files); note != "" {
 		out.Notes = append(out.Notes, note)
@@ -194,6 +200,18 @@ func (s *Service) addFramesToScore(c *comparison, bad []inspection.TestItem, tra
 		}
 		return inspection.Image{}, inspection.ErrNotFound
 	}
+}
+
+// unscoredReduced counts the line's parts that have a reduced image which the candidate could not score.
+func (c *comparison) unscoredReduced(d worker.Draft) (parts int) {
+	isUnscored := func(f lineFrame) bool {
+		_, hasScore := d.Scores[f.Key()]
+		return f.scored && !hasScore && f.result.Image.Format == inspection.FormatReduced
+	}
+	for _, part := range c.line {
+		parts += int(count(slices.ContainsFunc(part.frames, isUnscored)))
+	}
+	return parts
 }
 
 // report compares the candidate, whose scores are in d, with the active version.

@@ -169,10 +169,15 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 		t.Errorf("got %v, want the escape learned from its reduced image", r.GetNotes())
 	}
 
+	if notes := strings.Join(r.GetNotes(), "\n"); strings.Contains(notes, "cannot judge") {
+		t.Errorf("a model with the same input gets the notes %q", notes)
+	}
+
 	// A model with a larger input must not learn from an enlarged image.
 	larger := &assayv1.TeachCollectionRequest{Recipe: "cover", By: "eve", Decisions: true, Size: 448, NoDraft: true}
 	r = must(assayv1.NewCollectionServiceClient(b.Conn()).TeachCollection(t.Context(), larger))
-	testutil.WantText(t, strings.Join(r.GetNotes(), "\n"), "only a reduced image was kept, and it was made for another")
+	testutil.WantText(t, strings.Join(r.GetNotes(), "\n"),
+		"only a reduced image was kept, and it was made for another", "The new version cannot judge")
 	if _, bad := b.decidedCrops(r); bad != 0 {
 		t.Error("the larger model has learned the reduced image")
 	}
