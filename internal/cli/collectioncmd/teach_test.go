@@ -18,7 +18,7 @@ func TestTeachRefusesWrongFlagsBeforeItCallsTheNode(t *testing.T) {
 		"--name=x --recipe=x.yaml good":    "either",
 		"--recipe=x.yaml --draft=1 good":   "--draft with --name",
 		"--name=x --review-share=0.2 good": "percent sign",
-		"--name=x --grade=finest good":     "standard or fine",
+		"--name=x --grade=finest good":     "standard, fine or multiscale",
 		"--name=x --box=1,2,3 good":        "left,top,right,bottom",
 		"--name=x --pass=red good":         "--classes",
 		"--name=x --release --override":    "--reason",

@@ -73,8 +73,8 @@ func (s *Service) choiceAfter(earlier []*models.Model) choice {
 	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
 	c.learnedObjects = map[inspection.ResultID][]inspection.Box{}
 	for _, m := range earlier {
-		if !s.wasActive(m.Ref) {
-			c.unaccepted = append(c.unaccepted, m.Manifest.Training.Outliers...)
+		if outliers := m.Manifest.Training.Outliers; len(outliers) > 0 && !s.wasActive(m.Ref) {
+			c.unaccepted = append(c.unaccepted, outliers...)
 		}
 		for _, im := range m.TrainingImages() {
 			addKeys(c.learned, TrainingKeys(im))

@@ -14,7 +14,7 @@ func TestASkippedImageNamesTheLocatorsGuard(t *testing.T) {
 	m := &teach.Model{Skipped: []teach.SkippedImage{{Name: "a.png", Err: flipped}}}
 	m.Images = []teach.ScoredImage{{Resized: image.NewNRGBA(image.Rect(0, 0, 4, 4))}}
 	m.Frames = []inspection.Size{{}}
-	set := trainingSet{skipped: map[string]string{}, guards: map[string]inspection.ProblemCode{}}
+	set := newTrainingSet()
 	set.noteSkipped(m)
 	if got := screen(m, set)["a.png"]; got.Guard != inspection.GuardFlipped || got.Detail != flipped.Error() {
 		t.Errorf("got %+v, want the guard and its text", got)

@@ -149,16 +149,19 @@ type trainingSet struct {
 	lacksPixels map[string]bool
 }
 
-// addImages adds the images to req.
-func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.Request, images Source) trainingSet {
-	set := trainingSet{
-		origins: map[string]models.TrainingImage{},
-		sizes:   map[string]inspection.Size{},
-		skipped: map[string]string{},
-		guards:  map[string]inspection.ProblemCode{},
-
+func newTrainingSet() trainingSet {
+	return trainingSet{
+		origins:     map[string]models.TrainingImage{},
+		sizes:       map[string]inspection.Size{},
+		skipped:     map[string]string{},
+		guards:      map[string]inspection.ProblemCode{},
 		lacksPixels: map[string]bool{},
 	}
+}
+
+// addImages adds the images to req.
+func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.Request, images Source) trainingSet {
+	set := newTrainingSet()
 	var good []Example
 	for _, e := range t.New {
 		if set.origins[e.Key()] = e.Origin; !e.Origin.Defective() {
