@@ -92,6 +92,9 @@ func TestIntegrationShippedTablesComeBack(t *testing.T) {
 	gap := inspection.Gap{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
 	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Gap: &gap})
 	a.commit(requestAt("A", "NEXT", "1"))
+	classified := entryAt("A", "CLASSIFIED", good)
+	classified.Judgement.Regions = crate(0, "banana").Judgement.Regions
+	a.commit(classified)
 	a.eventually("a job order", func() error {
 		_, err := a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Lot: "LOT"})
 		return err
