@@ -122,6 +122,7 @@ linters:
             - pkg: github.com/assay-vision/assay/internal/quality
             - pkg: github.com/assay-vision/assay/internal/report
             - pkg: github.com/assay-vision/assay/internal/teach
+            - pkg: github.com/assay-vision/assay/internal/editor
             - pkg: github.com/assay-vision/assay/internal/store
             - pkg: github.com/assay-vision/assay/internal/postgres
             - pkg: github.com/assay-vision/assay/internal/bucket
@@ -169,6 +170,7 @@ linters:
           deny:
             - pkg: github.com/assay-vision/assay/internal/quality
             - pkg: github.com/assay-vision/assay/internal/teach
+            - pkg: github.com/assay-vision/assay/internal/editor
         # See the rule above.
         quality:
           files:
@@ -176,6 +178,7 @@ linters:
             - "!$test"
           deny:
             - pkg: github.com/assay-vision/assay/internal/teach
+            - pkg: github.com/assay-vision/assay/internal/editor
         # OpenCV has one home.
         opencv:
           files:

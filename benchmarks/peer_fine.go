@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 // prepareFine teaches a model of the grade fine from photographs of 20 good commutators, and of w.badParts defective
@@ -42,12 +42,12 @@ func (w *peerWorkload) prepareFine(ctx context.Context) error {
 	if w.badParts == 0 {
 		images = filepath.Join(images, "good")
 	}
-	return w.teachFine(ctx, images, teach.AlignNone)
+	return w.teachFine(ctx, images, train.AlignNone)
 }
 
 // teachFine writes a model of the grade fine and its recipe, from a folder of images.
-func (w *peerWorkload) teachFine(ctx context.Context, images string, align teach.AlignChoice) error {
-	if _, err := os.Stat(filepath.Join(w.config.BackboneDir, teach.BackboneFile)); err != nil {
+func (w *peerWorkload) teachFine(ctx context.Context, images string, align train.AlignChoice) error {
+	if _, err := os.Stat(filepath.Join(w.config.BackboneDir, train.BackboneFile)); err != nil {
 		return notMeasuredError{"the backbone is missing: run make fine MODELS=" + w.config.BackboneDir}
 	}
 	// The cycle time becomes the recipe's budget, which must allow for the wait behind the other frames in flight.

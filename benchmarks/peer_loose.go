@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -54,7 +54,7 @@ func (w *peerWorkload) prepareLoose(ctx context.Context) error {
 	if err := writeFrames(images, all[:goodImages]); err != nil {
 		return err
 	}
-	return w.teachFine(ctx, images, teach.AlignAuto)
+	return w.teachFine(ctx, images, train.AlignAuto)
 }
 
 // crops returns what the model sees of each frame, cut as for teaching.

@@ -38,6 +38,6 @@ if ! verified; then
 	verified || fail "The download has another digest"
 fi
 trap 'rm -f "$out.part"' EXIT
-go -C "$ASSAY_ROOT" run ./internal/teach/taught/convert <"$checkpoint" >"$out.part"
+go -C "$ASSAY_ROOT" run ./internal/teach/graph/convert <"$checkpoint" >"$out.part"
 mv "$out.part" "$out"
 echo "Wrote $out. A node looks for it in models.dir, and beside assayd."

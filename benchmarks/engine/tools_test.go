@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -120,17 +120,17 @@ func teachFromCrops(b *testing.B, r *inspection.Recipe, frame inspection.Image) 
 	defer cutter.Close()
 	crops, _, err := cutter.Crops(frame, "top", areas...)
 	must(b, err)
-	good := func(yield func(teach.GoodImage, error) bool) {
+	good := func(yield func(train.GoodImage, error) bool) {
 		for i, crop := range crops {
-			if !yield(teach.GoodImage{Name: r.Regions[i].Name, Image: crop}, nil) {
+			if !yield(train.GoodImage{Name: r.Regions[i].Name, Image: crop}, nil) {
 				return
 			}
 		}
 	}
-	m, err := teach.Train(b.Context(), teach.Config{}, teach.Request{Good: good}, slog.New(slog.DiscardHandler))
+	m, err := train.Train(b.Context(), train.Config{}, train.Request{Good: good}, slog.New(slog.DiscardHandler))
 	must(b, err)
 	dir := b.TempDir()
-	must(b, teach.WriteFiles(filepath.Join(dir, r.Models()[0].Name, "1"), m.Files()))
+	must(b, train.WriteFiles(filepath.Join(dir, r.Models()[0].Name, "1"), m.Files()))
 	repo, err := models.Open(models.Dir(dir))
 	must(b, err)
 	return repo

@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 // goldenFlags contains the flags of "assayd golden".
@@ -74,7 +74,7 @@ func (g goldenFlags) run(ctx context.Context, out, warnings io.Writer, cfg confi
 	if err != nil {
 		return err
 	}
-	set, err := teach.RecordGolden(ctx, node.TeachConfig(cfg), dir, g.reportAt, images, slog.New(slog.DiscardHandler))
+	set, err := train.RecordGolden(ctx, node.TeachConfig(cfg), dir, g.reportAt, images, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("record the golden set: %w", err)
 	}
@@ -94,7 +94,7 @@ func (g goldenFlags) run(ctx context.Context, out, warnings io.Writer, cfg confi
 }
 
 // readImages reads or renders the images that the flags specify.
-func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
+func (g goldenFlags) readImages() ([]train.GoldenImage, error) {
 	switch {
 	case g.rendered > 0 && len(g.images)+len(g.references) > 0:
 		return nil, fmt.Errorf("%w: --rendered replaces --image and --reference: leave one out", usage.Err)
@@ -106,10 +106,10 @@ func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 		return nil, fmt.Errorf("%w: %d --reference for %d --image: give one for each, or none",
 			usage.Err, len(g.references), len(g.images))
 	}
-	var out []teach.GoldenImage
+	var out []train.GoldenImage
 	for i, file := range g.images {
-		p := teach.GoldenImage{Name: imageName(file)}
-		sameName := func(o teach.GoldenImage) bool { return o.Name == p.Name }
+		p := train.GoldenImage{Name: imageName(file)}
+		sameName := func(o train.GoldenImage) bool { return o.Name == p.Name }
 		if slices.ContainsFunc(out, sameName) {
 			return nil, fmt.Errorf("%w: two images are called %s: rename one", usage.Err, p.Name)
 		}
@@ -152,12 +152,12 @@ func imageName(file string) string {
 
 // renderedBoards generates sample images of n defective circuit boards, followed by one good board. The order matters,
 // because nodes use the first sample image to measure a model's speed.
-func renderedBoards(n int) ([]teach.GoldenImage, error) {
+func renderedBoards(n int) ([]train.GoldenImage, error) {
 	cfg := synthetic.DefaultSeries(synthetic.SetDemo)
 	cfg.GoodPercent = 0
-	var out []teach.GoldenImage
+	var out []train.GoldenImage
 	for i := range n + 1 {
-		p := teach.GoldenImage{Name: fmt.Sprintf("board-%d", i+1)}
+		p := train.GoldenImage{Name: fmt.Sprintf("board-%d", i+1)}
 		if i == n {
 			p.Name = "good"
 			cfg.Schedule = []synthetic.Flaws{{}}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -26,23 +26,23 @@ func must[T any](v T, err error) T {
 
 // taughtModel returns an anomaly model like those from "assay teach", but with random data. If hiddenKey is not empty,
 // that key in the graph's metadata is misspelt, so that the runtime does not see it.
-func taughtModel(t *testing.T, e taught.Extractor, hiddenKey string) *models.Model {
-	s := taught.Scorer{Threshold: 1, LateRatio: 1}
+func taughtModel(t *testing.T, e graph.Extractor, hiddenKey string) *models.Model {
+	s := graph.Scorer{Threshold: 1, LateRatio: 1}
 	random := rand.New(rand.NewPCG(uint64(e.Size.Width), 0))
 	for _, i := range e.BankMaps() {
 		patches := make([]float32, 16*e.Widths()[i])
 		for k := range patches {
 			patches[k] = (random.Float32() - 0.5) / 8
 		}
-		colours := patches[:16*taught.ColourWidth]
-		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1, Colours: colours, ColourGain: 5})
+		colours := patches[:16*graph.ColourWidth]
+		s.Banks = append(s.Banks, graph.Bank{Patches: patches, Weight: 1, Colours: colours, ColourGain: 5})
 	}
-	graph := must(e.Graph(slices.Repeat([]taught.Scorer{s}, len(e.Scales()))...))
+	file := must(e.Graph(slices.Repeat([]graph.Scorer{s}, len(e.Scales()))...))
 	if hiddenKey != "" {
-		graph = bytes.Replace(graph, []byte(hiddenKey), []byte(hiddenKey[:1]+"_"+hiddenKey[2:]), 1)
+		file = bytes.Replace(file, []byte(hiddenKey), []byte(hiddenKey[:1]+"_"+hiddenKey[2:]), 1)
 	}
 	files := fstest.MapFS{
-		"m/1/model.onnx": {Data: graph},
+		"m/1/model.onnx": {Data: file},
 		"m/1/model.yaml": {Data: e.Manifest(models.DecodeFull, 2, 0, nil)},
 	}
 	m := must(must(models.Open(models.Root{Name: t.Name(), FS: files})).Get("m", "1"))
@@ -65,8 +65,8 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 		t.Skip("loads models")
 	}
 	r := newRuntime(t, Config{})
-	dino := must(taught.ReadDINO(taughttest.Backbone(t)))
-	for name, square := range map[string]taught.Extractor{
+	dino := must(graph.ReadDINO(graphtest.Backbone(t)))
+	for name, square := range map[string]graph.Extractor{
 		"standard":              {},
 		"standard, int8":        {Int8: true},
 		"fine":                  {DINO: dino},
@@ -77,22 +77,22 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 		"multiscale, int8":      {DINO: dino, Selects: true, Int8: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			square.Size = taught.SizeFor(1, taught.MinSide)
+			square.Size = graph.SizeFor(1, graph.MinSide)
 			wide := square
 			wide.Colour = true
 			square.Selects = false // A model with all patches shares both stages with one that selects.
-			wide.Size = taught.SizeFor(2, taught.MinSide)
+			wide.Size = graph.SizeFor(2, graph.MinSide)
 			if strings.HasPrefix(name, "multiscale") { // Both of its scales share the stages of the grade fine.
-				wide.Size = taught.Multiscale.SizeFor(2, taught.MinSide)
+				wide.Size = graph.Multiscale.SizeFor(2, graph.MinSide)
 			}
-			wide.Mask = taught.NewMask(
+			wide.Mask = graph.NewMask(
 				wide.Size,
 				inspection.Size{Width: 9, Height: 9},
 				[]inspection.Box{{X2: 3, Y2: 3}},
 			)
 			var sessions []*Session
 			chunks := map[string][]byte{}
-			for _, e := range []taught.Extractor{square, wide} {
+			for _, e := range []graph.Extractor{square, wide} {
 				m := taughtModel(t, e, "")
 				sessions = append(sessions, open(t, r, m))
 				maps.Copy(chunks, must(m.Chunks()))
@@ -163,20 +163,20 @@ func TestBackboneWithTwoOutputsIsShared(t *testing.T) {
 }
 
 func TestStructureOfATaughtGraphIgnoresOnlyItsMemoryBank(t *testing.T) {
-	dino := must(taught.ReadDINO(taughttest.Backbone(t)))
-	structure := func(e taught.Extractor, patches int) string {
-		s := taught.Scorer{Threshold: float64(patches), LateRatio: 1}
+	dino := must(graph.ReadDINO(graphtest.Backbone(t)))
+	structure := func(e graph.Extractor, patches int) string {
+		s := graph.Scorer{Threshold: float64(patches), LateRatio: 1}
 		for _, i := range e.BankMaps() {
 			bank := slices.Repeat([]float32{0.05}, patches*e.Widths()[i])
-			s.Banks = append(s.Banks, taught.Bank{Patches: bank, Weight: 1})
+			s.Banks = append(s.Banks, graph.Bank{Patches: bank, Weight: 1})
 		}
 		return string(must(onnx.Structure(must(e.Graph(s)))))
 	}
-	size := taught.SizeFor(1, taught.MinSide)
+	size := graph.SizeFor(1, graph.MinSide)
 	seen := map[string]bool{}
-	for i, e := range []taught.Extractor{
+	for i, e := range []graph.Extractor{
 		{Size: size},
-		{Size: taught.SizeFor(2, taught.MinSide)},
+		{Size: graph.SizeFor(2, graph.MinSide)},
 		{Size: size, Int8: true},
 		{Size: size, Int8: true, DINO: dino},
 		{Size: size, Int8: true, DINO: dino, Selects: true},

@@ -16,8 +16,8 @@ import (
 
 func TestEveryKindHasSweeps(t *testing.T) {
 	// Each kind of tool needs a sweep, which is a test with defects of increasing size. The sweeps for the kind "model"
-	// are in package teach, because they need a trained model.
-	elsewhere := map[string]string{"model": "../../internal/teach"}
+	// are in package train, because they need a trained model.
+	elsewhere := map[string]string{"model": "../../internal/teach/train"}
 	for _, kind := range recipe.ToolKinds() {
 		folder := cmp.Or(elsewhere[kind.Name], strings.ReplaceAll(kind.Name, "_", ""))
 		files, err := filepath.Glob(filepath.Join(folder, "*_test.go"))

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -52,7 +52,7 @@ func (s handlers) ListAddons(context.Context, *assayv1.ListAddonsRequest) (*assa
 		m := &assayv1.Addon{Kind: kindOf(r.Name), Id: r.Name, By: r.Author, At: proto.FromTime(r.At)}
 		resp.Addons = append(resp.Addons, m)
 	}
-	if _, err := teach.BackbonePath(s.deps.ModelsDir); err == nil {
+	if _, err := train.BackbonePath(s.deps.ModelsDir); err == nil {
 		resp.Addons = append(resp.Addons, &assayv1.Addon{Kind: kindBackbone})
 	}
 	return resp, nil

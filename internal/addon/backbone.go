@@ -10,8 +10,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/graph"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -77,19 +77,19 @@ func backboneFiles(sent ...[]byte) (registry.AddonFiles, error) {
 		return nil, fmt.Errorf("%w: this is not DINOv2-small, or it is damaged: give only the file %s",
 			inspection.ErrInvalid, dinoCheckpoint.url)
 	}
-	graph, err := dino.File()
-	return registry.AddonFiles{teach.BackboneFile: graph}, err
+	file, err := dino.File()
+	return registry.AddonFiles{train.BackboneFile: file}, err
 }
 
 // readBackbone reads the DINOv2 weights from a file in one of two formats. The file is either the original download
-// (dinoCheckpoint) or Assay's converted teach.BackboneFile. Both are verified by a checksum.
-func readBackbone(file []byte) (*taught.DINO, error) {
+// (dinoCheckpoint) or Assay's converted train.BackboneFile. Both are verified by a checksum.
+func readBackbone(file []byte) (*graph.DINO, error) {
 	if !dinoCheckpoint.matches(file) {
-		return taught.ReadDINO(file)
+		return graph.ReadDINO(file)
 	}
 	weights, err := onnx.ReadSafetensors(file)
 	if err != nil {
 		return nil, err
 	}
-	return taught.NewDINO(weights)
+	return graph.NewDINO(weights)
 }

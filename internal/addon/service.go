@@ -21,7 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
 	"github.com/assay-vision/assay/internal/plant/revisions"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -67,7 +67,7 @@ func kindOf(id string) string {
 }
 
 // Backbone returns the ONNX file of the pretrained DINOv2 network. It takes the file from the newest installed add-on
-// or, if there is none, from teach.FindBackbone. The error wraps fs.ErrNotExist if there is no such file, and
+// or, if there is none, from train.FindBackbone. The error wraps fs.ErrNotExist if there is no such file, and
 // inspection.ErrNotReady while this node is still fetching it.
 func (s *Service) Backbone() ([]byte, error) {
 	for _, r := range s.installed() {
@@ -78,9 +78,9 @@ func (s *Service) Backbone() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		return fs.ReadFile(files, teach.BackboneFile)
+		return fs.ReadFile(files, train.BackboneFile)
 	}
-	return teach.FindBackbone(s.deps.ModelsDir)
+	return train.FindBackbone(s.deps.ModelsDir)
 }
 
 // install validates and stores an add-on, and then waits for the running nodes to fetch it. The response has a warning

@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/addon"
+	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/quality/archive"
@@ -22,11 +23,10 @@ import (
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/collection"
-	"github.com/assay-vision/assay/internal/teach/learn"
-	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
-	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/internal/teach/worker"
 )
 
 // openFeatures creates the node's features. The server mounts their APIs, Run starts their background work, and Status
@@ -49,10 +49,10 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Log:     n.log,
 	})
 	addons := n.newAddons()
-	learner := learn.New(learn.Deps{
+	learner := teach.New(teach.Deps{
 		Node:     n.cfg.Name(),
 		Backbone: addons.Backbone,
-		Results:  learn.SQLStore{Store: n.store},
+		Results:  teach.SQLStore{Store: n.store},
 		Images:   images,
 		TestSets: sets,
 		Replays:  replays,
@@ -63,11 +63,11 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		Log:      n.log,
 
 		IsSharedSerial: n.isSharedSerial,
-		NewObjectFinder: func(ctx context.Context, r *inspection.Recipe, region string) (learn.ObjectFinder, error) {
+		NewObjectFinder: func(ctx context.Context, r *inspection.Recipe, region string) (teach.ObjectFinder, error) {
 			return inference.NewObjectFinder(ctx, n.engine, r, region)
 		},
 	})
-	trials := trial.New(trial.Deps{
+	trials := editor.New(editor.Deps{
 		Node:        n.cfg.Name(),
 		Catalog:     n.catalog,
 		Engine:      n.engine,

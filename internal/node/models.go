@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
 	"github.com/assay-vision/assay/internal/scratch"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -80,14 +80,14 @@ func (p modelPeers) WarmModel(ctx context.Context, ref inspection.ModelRef, forR
 	return p.n.peers.WarmModel(ctx, ref, forRecipe)
 }
 
-// TeachConfig returns the configuration for package teach. It uses the same ONNX Runtime library and image limits as
+// TeachConfig returns the configuration for package train. It uses the same ONNX Runtime library and image limits as
 // the node, so that models behave as they do on the node's CPU.
-func TeachConfig(c config.Config) teach.Config {
-	return teach.Config{Runtime: ort.Config{Library: c.Models.OnnxRuntime}, Limits: imageLimits(c)}
+func TeachConfig(c config.Config) train.Config {
+	return train.Config{Runtime: ort.Config{Library: c.Models.OnnxRuntime}, Limits: imageLimits(c)}
 }
 
 // workerConfig is TeachConfig with the node's cache.
-func workerConfig(c config.Config) teach.Config {
+func workerConfig(c config.Config) train.Config {
 	const headroom = 512 << 20 // The new model, and the images that arrive meanwhile, need space too.
 	cfg := TeachConfig(c)
 	cfg.Cache = &diskcache.Cache{

@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/addon"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/activity"
 	"github.com/assay-vision/assay/internal/node/backup"
@@ -33,10 +34,9 @@ import (
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/collection"
-	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
-	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -63,8 +63,8 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		sets.Feature(log),
 		replays.Feature(),
 		addon.New(addon.Deps{Plant: plant}).Feature(),
-		learn.New(learn.Deps{Models: noModels}).Feature(),
-		trial.New(trial.Deps{}).Feature(),
+		teach.New(teach.Deps{Models: noModels}).Feature(),
+		editor.New(editor.Deps{}).Feature(),
 		draftservice.Feature(st, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
 		collection.Feature(collection.Deps{Catalog: noVersions{}, Sets: sets}),

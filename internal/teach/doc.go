@@ -1,7 +1,10 @@
-// Package teach trains an anomaly detection model from example images (Train). The model compares each patch of an
-// image with a memory bank of patches from good parts. Given enough bad parts, it can also learn a defect head.
+// Package teach teaches models on a running node from the images of a product's collection, which include the decisions
+// that operators make during review (ADR 0046). Package worker does the training.
 //
-// The package also records a model version's golden set (RecordGolden): test images with the outputs that the version
-// must reproduce. Both functions load their own ONNX Runtime and need no running node. Package taught builds the ONNX
-// graphs that this package runs.
+// The package uses these terms:
+//   - A decision is an image of the collection that an operator has labelled, and for which no engineer has chosen a
+//     use.
+//   - The candidate is the newly trained version, which is compared with the active version.
+//   - A model calls, or flags, a frame if the verdict is REVIEW or FAIL.
+//   - The review share is the share of good parts that a model may flag.
 package teach

@@ -2,265 +2,199 @@ package teach
 
 import (
 	"context"
-	"maps"
-	"math"
+	"errors"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/parallel"
-	"github.com/assay-vision/assay/internal/diskcache"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/models"
 )
 
-const (
-	folds = 5
-	// minClassImages is the number of images that a defect class needs before the model learns to name it.
-	minClassImages = 3
-	// An image is always reported if its nearest-neighbour score is at least grossRatio times the usual threshold,
-	// whatever the defect head says. Otherwise the defect head could overrule an obvious defect of a kind that it was not
-	// trained on.
-	grossRatio = 2
-	// aurocNoise is the largest difference in cross-validated AUROC that is treated as chance. For example, a
-	// defect head is kept even if it lowers the AUROC by up to this much. Some tolerance is needed because, with few
-	// defect images, the baseline often scores perfectly by luck.
-	aurocNoise = 0.01
-	// significance is the z-score for a one-sided test at the 5 % level.
-	significance = 1.645
-)
+// maxDecisions is the maximum number of reviewed results that are read per recipe and verdict.
+const maxDecisions = 1000
 
-// evidence contains the model's intermediate values for each patch of the good and bad training images.
-type evidence struct {
-	size taught.Size // size describes the patches.
-	// nearest[image][patch] is the patch's distance to the most similar good patches from other parts.
-	nearest [][]float64
-	// discolouration[image][patch] is the share of that distance that is due to the patch's colour. The slice is nil
-	// unless the model has a defect head and compares colours.
-	discolouration [][]float64
-	// logits[fold][image][patch] is the output of one cross-validation fold's defect head. The slice is nil if no
-	// defect head was trained.
-	logits [][][]float64
+// labels contains what people have said about a product's parts. Teaching, the gate and the warnings all ask it whether
+// an image may count as good, so that they cannot disagree.
+type labels struct {
+	items   []inspection.TestItem // the images of the collections
+	results map[inspection.ResultID]inspection.Result
+	// bad has an entry for each report that a part is bad, by the part's keys. An entry lists the regions in which the
+	// defects were confirmed, and is empty if they may be anywhere.
+	bad      map[string][][]inspection.Characteristic
+	reserved map[string]bool // reserved has the keys of the parts that are reserved for testing.
 }
 
-// distances returns an anomaly score for each patch of an image. If c is not nil, each score is combined with the
-// defect head's prediction in the given cross-validation fold.
-func (e evidence) distances(c *taught.DefectHead, fold, image int) []float64 {
-	out := slices.Clone(e.nearest[image])
-	if c != nil {
-		for p, logit := range e.logits[fold][image] {
-			discolouration := 0.0
-			if c.Colour > 0 {
-				discolouration = e.discolouration[image][p]
+// readLabels reads the collections and the newest decisions of the recipes, and the results of the given images.
+func (s *Service) readLabels(ctx context.Context, recipes []string, images []models.TrainingImage) (*labels, error) {
+	l := &labels{
+		results:  map[inspection.ResultID]inspection.Result{},
+		bad:      map[string][][]inspection.Characteristic{},
+		reserved: map[string]bool{},
+	}
+	verdicts := []inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}
+	for _, name := range recipes {
+		_, items, err := s.deps.TestSets.Items(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, it := range items {
+			l.addItem(it)
+		}
+		for _, v := range verdicts {
+			results, err := s.deps.Results.DecidedResults(ctx, name, v, maxDecisions)
+			if err != nil {
+				return nil, err
 			}
-			out[p] = c.Distance(out[p], discolouration, logit)
-		}
-	}
-	return out
-}
-
-// ofAllFolds returns the raw anomaly scores (distances) of an image and of its patches. Like the final model, it
-// averages the defect heads of all cross-validation folds.
-func (e evidence) ofAllFolds(c *taught.DefectHead, image int) (distance float64, patches []float64) {
-	if c == nil {
-		return e.size.Distance(e.nearest[image]), e.nearest[image]
-	}
-	patches = make([]float64, len(e.nearest[image]))
-	for fold := range folds {
-		one := e.distances(c, fold, image)
-		distance += e.size.Distance(one) / folds
-		accumulate(patches, 1./folds, one)
-	}
-	return distance, patches
-}
-
-// heldOut returns the cross-validated raw anomaly score of each image. Each image is scored by the defect head that was
-// not trained on it.
-func (t *trainer) heldOut(e evidence, c *taught.DefectHead, images []int) (out []float64) {
-	for _, i := range images {
-		out = append(out, e.size.Distance(e.distances(c, t.foldOf[t.parts[i]], i)))
-	}
-	return out
-}
-
-// labelled reports whether there are enough defective parts to learn from.
-func (t *trainer) labelled() bool { return distinct(pick(t.parts, t.defective())) >= MinDefects }
-
-func distinct(values []int) int { return len(slices.Compact(slices.Sorted(slices.Values(values)))) }
-
-// assignFolds assigns parts to cross-validation folds in round-robin order, bad parts first, so that both kinds are
-// spread evenly.
-func (t *trainer) assignFolds(good []int) {
-	t.foldOf = map[int]int{}
-	for _, part := range pick(t.parts, slices.Concat(t.defective(), good)) {
-		if _, dealt := t.foldOf[part]; !dealt {
-			t.foldOf[part] = len(t.foldOf) % folds
-		}
-	}
-}
-
-// bags groups image patches into labelled training examples ("bags") for multiple-instance learning. Each marked defect
-// gives one bag. An image without marked defects gives one bag of all its patches.
-func (t *trainer) bags(good []int) (bags []taught.Bag) {
-	size := t.extractor.Size
-	whole := taught.Indices(size.Patches())
-	for _, i := range good {
-		bags = append(bags, taught.Bag{Image: i, Patches: whole})
-	}
-	for k, i := range t.defective() {
-		for _, box := range t.defects[k].Boxes {
-			bags = append(bags, taught.Bag{Image: i, Patches: size.PatchesIn(box), Defective: true})
-		}
-		if len(t.defects[k].Boxes) == 0 {
-			bags = append(bags, taught.Bag{Image: i, Patches: whole, Defective: true})
-		}
-	}
-	return bags
-}
-
-// labelFeatures are the feature maps that are concatenated to form the defect head's input.
-type labelFeatures []features
-
-func (l labelFeatures) width() (sum int) {
-	for _, f := range l {
-		sum += f.width
-	}
-	return sum
-}
-
-func (l labelFeatures) read(dst []float32, image, patch int) {
-	for _, f := range l {
-		dst = dst[copy(dst, f.patch(image*f.patches+patch)):]
-	}
-}
-
-// logits runs the defect head networks on the first `count` images. The result is indexed by [network][image][patch].
-func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, count int) ([][][]float64, error) {
-	patches := l[0].patches
-	width := l.width()
-	input := func(i int) []byte {
-		joined := make([]float32, patches*width)
-		for p := range patches {
-			l.read(joined[p*width:], i, p)
-		}
-		return diskcache.Bytes(joined)
-	}
-	out := make([][][]float64, len(networks))
-	for n := range out {
-		out[n] = make([][]float64, count)
-	}
-	visit := func(i int, values []float32) {
-		for n := range out {
-			one := make([]float64, patches)
-			for p := range one {
-				one[p] = float64(values[n*patches+p])
-			}
-			out[n][i] = one
-		}
-	}
-	build := func() ([]byte, error) { return taught.Logits(patches, networks) }
-	return out, tensorGraph{build: build}.run(ctx, l[0].rt, count, input, visit)
-}
-
-// learnLabels trains a good/bad defect head, and adds it to s if it does well in cross-validation. It also trains s to
-// tell the defect classes apart.
-func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence, good []int) error {
-	input := labelFeatures(pick(t.maps, t.extractor.LabelMaps()))
-	bags := t.bags(good)
-	samples := taught.NewSamples(input.width(), input.read, bags)
-	var learners []*taught.Learner
-	for fold := range folds {
-		others := slices.DeleteFunc(slices.Clone(bags), func(b taught.Bag) bool {
-			return t.foldOf[t.parts[b.Image]] == fold
-		})
-		learners = append(learners, taught.NewLearner(samples, others, uint64(fold))) //nolint:gosec // not negative
-	}
-	// Skip training if any fold's learner is nil. That happens when holding out the fold leaves no good images to train
-	// on.
-	if !slices.Contains(learners, nil) {
-		networks := make([]taught.Network, folds)
-		e.logits = make([][][]float64, folds)
-		for range taught.Rounds {
-			parallel.For(folds, func(fold int) {
-				learners[fold].Round(e.nearest, e.logits[fold])
-				networks[fold] = learners[fold].Network()
-			})
-			var err error
-			if e.logits, err = input.logits(ctx, networks, len(e.nearest)); err != nil {
-				return err
+			for _, r := range results {
+				l.addResult(r, s.keysOf(r))
 			}
 		}
-		s.DefectHead = t.weigh(*e, networks, good)
 	}
-	if !t.extractor.Size.IsFinerScale() { // The coarser scale names the classes, because its patches show more context.
-		t.learnClasses(s, *e, samples, bags)
+	for _, im := range images {
+		if _, known := l.results[im.Result]; known || im.Result == "" {
+			continue
+		}
+		if r, err := s.deps.Results.Get(ctx, im.Result); err == nil {
+			l.addResult(r, s.keysOf(r))
+		} else if !errors.Is(err, inspection.ErrNotFound) {
+			return nil, err
+		}
 	}
-	return nil
+	return l, nil
 }
 
-// weigh returns a defect head that blends the networks' output with the nearest-neighbour score, using the weight with
-// the best cross-validated AUROC. It returns nil if the networks are not significantly better than chance, or make the
-// result worse.
-//
-// A higher weight is better for known kinds of defect, and worse for unknown kinds. Weights are relative to the spread
-// on good images: at weight 4, the networks' output varies four times as much as the nearest-neighbour score.
-func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best *taught.DefectHead) {
-	logits := func(images []int) (out []float64) {
-		for _, i := range images {
-			out = append(out, e.size.Distance(e.logits[t.foldOf[t.parts[i]]][i]))
-		}
-		return out
+// keysOf returns the keys of a result's part. A serial that stands for many parts, such as a carrier's, gives no key.
+func (s *Service) keysOf(r inspection.Result) []string {
+	if s.deps.IsSharedSerial(r.Frame.Key, r.Frame.Serial) {
+		r.Frame.Serial = ""
 	}
-	auroc := func(c *taught.DefectHead) float64 {
-		return taught.AUROC(t.heldOut(e, c, good), t.heldOut(e, c, t.defective()))
-	}
-	n := float64(len(good))
-	m := float64(len(t.defects))
-	// byChance is the AUROC needed to show that defective images really score higher than good ones (Mann-Whitney U
-	// test).
-	byChance := 0.5 + significance*math.Sqrt((n+m+1)/(12*n*m))
-	centre, deviation := taught.Spread(logits(good))
-	if taught.AUROC(logits(good), logits(t.defective())) < byChance || deviation == 0 {
-		return nil
-	}
-	_, nearestDeviation := taught.Spread(t.heldOut(e, nil, good))
-	highest := auroc(nil) - aurocNoise
-	for _, weight := range []float64{8, 4, 2} {
-		c := &taught.DefectHead{
-			Networks: networks,
-			Gain:     weight * nearestDeviation / deviation,
-			Zero:     centre - deviation,
-		}
-		if a := auroc(c); a > highest {
-			best = c
-			highest = a
-		}
-	}
-	return best
+	return testset.ResultKeys(r)
 }
 
-// learnClasses trains the scorer to name defect classes, using each defect's highest-scoring patches. Unclassified
-// defects and rare classes are merged into taught.Anomaly.
-func (t *trainer) learnClasses(s *taught.Scorer, e evidence, samples taught.Samples, bags []taught.Bag) {
-	count := map[string]int{}
-	for _, d := range t.defects {
-		count[d.Class]++
+func (l *labels) addItem(it inspection.TestItem) {
+	l.items = append(l.items, it)
+	keys := testset.PartKeys(it)
+	if it.Use == inspection.UseTesting {
+		addKeys(l.reserved, keys)
 	}
-	maps.DeleteFunc(count, func(class string, n int) bool {
-		return class == "" || class == taught.Anomaly || n < minClassImages
-	})
-	if len(count) == 0 {
-		return
+	if it.Pinned { // An engineer labels one image, and may give the part's other views as good.
+		keys = imageKeys(it)
 	}
-	s.Classes = slices.Sorted(maps.Keys(count))
-	byClass := make([][]taught.Bag, 1+len(s.Classes))
-	for _, b := range bags {
-		if b.Defective {
-			_, distances := e.ofAllFolds(s.DefectHead, b.Image)
-			b.Patches = b.Witnesses(distances)
-			class := 1 + slices.Index(s.Classes, t.defects[b.Image-len(t.set.images)].Class)
-			byClass[class] = append(byClass[class], b)
+	if it.Kind.Truth() == inspection.TruthDefective {
+		l.addBad(keys, it.Decided)
+	}
+}
+
+func (l *labels) addResult(r inspection.Result, keys []string) {
+	l.results[r.ID] = r
+	if !truth.MayTeachAsGood(r) {
+		l.addBad(keys, truth.DecidedCalls(r))
+	}
+}
+
+func (l *labels) addBad(keys []string, decided inspection.DecidedCalls) {
+	for _, key := range keys {
+		l.bad[key] = append(l.bad[key], decided.Confirmed)
+	}
+}
+
+// mayBeBad reports whether somebody has found a defect in the part with the given keys, or has scrapped it. If a region
+// is named, defects that were confirmed only in other regions do not count.
+func (l *labels) mayBeBad(keys []string, region string) bool {
+	isHere := func(c inspection.Characteristic) bool { return c.Region == region }
+	for _, key := range keys {
+		for _, confirmed := range l.bad[key] {
+			if region == "" || len(confirmed) == 0 || slices.ContainsFunc(confirmed, isHere) {
+				return true
+			}
 		}
 	}
-	if len(byClass[0]) < minClassImages {
-		byClass[0] = nil
+	return false
+}
+
+// isWithdrawn reports whether a training image comes from a decision that has been changed since. A decision that is
+// merely missing does not count, because restoring a backup loses decisions and withdraws none.
+func (l *labels) isWithdrawn(im models.TrainingImage) bool {
+	learned := inspection.TruthGood
+	if im.Defective() {
+		learned = inspection.TruthDefective
 	}
-	s.Naming = taught.FitClasses(samples, byClass)
+	r := l.results[im.Result]
+	isLater := func(d inspection.Disposition) bool { return d.Bulk == "" && !slices.Contains(im.Dispositions, d.ID) }
+	return len(im.Operators) > 0 && slices.ContainsFunc(r.Dispositions, isLater) && truth.Of(r).Truth != learned
+}
+
+// contradicts reports whether a training image's label no longer holds.
+func (l *labels) contradicts(im models.TrainingImage) bool {
+	return l.isWithdrawn(im) || !im.Defective() && l.mayBeBad(TrainingKeys(im), im.Region)
+}
+
+// Mislabelled returns the reasons why the taught models that e brings must not go into production, although their
+// training went well. Operators go on deciding after the teaching, so the gate asks this at the moment of the release.
+// The errors are those of the database.
+func (s *Service) Mislabelled(ctx context.Context, e draft.Effect) (problems []inspection.Problem, _ error) {
+	for _, ref := range e.Draft.Model.Members() {
+		m, err := s.deps.Models.Get(ref.Name, ref.Version)
+		if err != nil || !isTaughtSurface(m) || slices.Contains(e.Active.Model.Members(), ref) {
+			continue // The release itself reports a model that is missing.
+		}
+		images := m.TrainingImages()
+		l, err := s.readLabels(ctx, append([]string{e.Draft.Recipe.Name}, e.Replaces...), images)
+		if err != nil {
+			return nil, err
+		}
+		object := func(p inspection.Problem, isConcerned func(models.TrainingImage) bool) {
+			if names := imageNames(images, isConcerned); len(names) > 0 {
+				p.Text += ": " + abbreviatedList(names)
+				problems = append(problems, p.With("count", len(names)).With("images", abbreviatedList(names)))
+			}
+		}
+		object(inspection.Problemf("GATE_LABELS_CHANGED",
+			"would get model %s, which has learned images whose labels were withdrawn or contradicted", ref.Label()),
+			l.contradicts)
+		// A reservation keeps new versions from learning an image. It does not condemn a version that has run before.
+		if e.Active.Recipe != nil && !s.wasActive(ref) {
+			object(inspection.Problemf("GATE_LEARNED_TEST_IMAGES",
+				"would get model %s, which has learned images that are now reserved for testing", ref.Label()),
+				func(im models.TrainingImage) bool { return hasAny(l.reserved, TrainingKeys(im)) })
+		}
+	}
+	return problems, nil
+}
+
+// imageNames names the training images that match. A result is named once, however many crops it has.
+func imageNames(images []models.TrainingImage, matches func(models.TrainingImage) bool) (names []string) {
+	for _, im := range images {
+		name := im.File
+		if im.Result != "" {
+			name = "result " + string(im.Result)
+		}
+		if matches(im) {
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// TrainingKeys returns the keys that a training image shares with testset.PartKeys of the same part.
+func TrainingKeys(im models.TrainingImage) []string {
+	if im.Result == "" {
+		return im.Part
+	}
+	return append(slices.Clip(im.Part), string(im.Result))
+}
+
+// imageKeys returns the keys that identify an item's image, and not the other images of its part.
+func imageKeys(it inspection.TestItem) []string { return append(models.ImageKeys(it.Image), it.ID) }
+
+func hasAny(set map[string]bool, keys []string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return set[key] })
+}
+
+func addKeys(set map[string]bool, keys []string) {
+	for _, key := range keys {
+		set[key] = true
+	}
 }

@@ -1,249 +1,227 @@
 package teach
 
 import (
-	"bytes"
-	"errors"
+	"context"
 	"fmt"
-	"image"
-	"log/slog"
-	"math"
-	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach/worker"
 	"github.com/assay-vision/assay/models"
 )
 
-// surface draws a blotchy part, whose normal variation is larger than its defects. The argument class selects the
-// defect: "crack", "pit", or "" for none.
-func surface(t *testing.T, number int, class string) GoodImage {
-	t.Helper()
-	im := blotches(number, 5+number%12)
-	at := image.Pt(16+number*37%72, 16+number*53%72)
-	area := map[string]image.Point{"crack": {24, 2}, "pit": {6, 6}}[class]
-	for y := range area.Y {
-		for x := range area.X {
-			im.Pix[im.PixOffset(at.X+x, at.Y+y)] = map[string]uint8{"crack": 205, "pit": 55}[class]
-		}
+var calledBox, drawnBox = inspection.Box{X2: 9, Y2: 9}, inspection.Box{X1: 20, Y1: 20, X2: 30, Y2: 30}
+
+type kinds = []inspection.DispositionKind
+
+// decided returns a result with one reported defect and the given dispositions. A withdrawal cancels the preceding
+// disposition, and a kind that begins with "bulk " is decided in the grid.
+func decided(id, serial string, kinds ...inspection.DispositionKind) inspection.Result {
+	r := inspection.Result{
+		ID: inspection.ResultID(id),
+		Judgements: []inspection.Judgement{{
+			Verdict: inspection.Review,
+			Source:  inspection.SourceModel,
+			Defects: []inspection.Defect{{ID: 1, Called: true, Verdict: inspection.Review, Box: calledBox}},
+		}},
 	}
-	return asPNG(t, fmt.Sprint(class, number), im)
+	r.Frame.Recipe = "part"
+	r.Frame.Serial = serial
+	r.Image = inspection.ImageInfo{State: inspection.ImageKept, Size: 1, SHA256: id, XXH128: "bytes of " + id}
+	for i, kind := range kinds {
+		d := inspection.Disposition{
+			ID:       fmt.Sprint(i),
+			Of:       fmt.Sprint(i - 1),
+			DefectID: 1,
+			Box:      drawnBox,
+			Operator: "anna",
+		}
+		name, isBulk := strings.CutPrefix(string(kind), "bulk ")
+		if d.Kind = inspection.DispositionKind(name); isBulk {
+			d.Bulk = "grid"
+		}
+		r.Dispositions = append(r.Dispositions, d)
+	}
+	r.Effective = inspection.Effective(r.Judgements, nil, r.Dispositions)
+	return r
 }
 
-// candidates runs model m on each image through the real inference engine, and returns the highest-scoring detection in
-// each.
-func candidates(t *testing.T, m *Model, images ...GoodImage) (out []models.GoldenCandidate) {
+// inRegion is like decided, but the defect was reported in the given region of a recipe with tools.
+func inRegion(region, id, serial string, kinds ...inspection.DispositionKind) inspection.Result {
+	r := decided(id, serial, kinds...)
+	r.Judgements[0].Defects[0].Tool = "a tool"
+	r.Judgements[0].Defects[0].Region = region
+	return r
+}
+
+// plant stands for the database. It has the results and the collection of the recipe "part".
+type plant struct {
+	Results
+	TestSets
+	results []inspection.Result
+	items   []inspection.TestItem
+}
+
+// newPlant returns a plant with three good files for teaching, and with the images of the decided results.
+func newPlant(results ...inspection.Result) *plant {
+	p := &plant{results: results}
+	for i := range minNewImages {
+		p.addFile(fmt.Sprint("file", i), inspection.TestGood, inspection.UseTeaching)
+	}
+	for _, r := range results {
+		it := truth.Item(r, results)
+		it.Serial = r.Frame.Serial
+		if it.Image.State = inspection.ImageKept; it.Kind != inspection.TestUndecided {
+			p.items = append(p.items, it)
+		}
+	}
+	return p
+}
+
+func (p *plant) addFile(name string, kind inspection.TestKind, use inspection.ImageUse) *inspection.TestItem {
+	image := inspection.ImageInfo{State: inspection.ImageKept, SHA256: name, XXH128: "bytes of " + name}
+	p.items = append(
+		p.items,
+		inspection.TestItem{ID: name, File: name, Kind: kind, Use: use, Image: image, Pinned: true},
+	)
+	return &p.items[len(p.items)-1]
+}
+
+func (p *plant) Get(_ context.Context, id inspection.ResultID) (none inspection.Result, _ error) {
+	if at := slices.IndexFunc(p.results, func(r inspection.Result) bool { return r.ID == id }); at >= 0 {
+		return p.results[at], nil
+	}
+	return none, inspection.ErrNotFound
+}
+
+func (p *plant) DecidedResults(
+	_ context.Context, _ string, v inspection.Verdict, _ int,
+) ([]inspection.Result, error) {
+	return slices.DeleteFunc(slices.Clone(p.results), func(r inspection.Result) bool {
+		isIndividual := func(d inspection.Disposition) bool { return d.Bulk == "" }
+		return r.Effective.Verdict != v || !slices.ContainsFunc(r.Dispositions, isIndividual)
+	}), nil
+}
+
+func (p *plant) Items(_ context.Context, name string, _ ...string) (testset.Set, []inspection.TestItem, error) {
+	return testset.NewSet(name, p.items), slices.Clone(p.items), nil
+}
+
+// ShowBadParts says that the file "scrapped" is a copy of a scrapped part's image.
+func (*plant) ShowBadParts(context.Context, []inspection.TestItem) (map[string]bool, error) {
+	return map[string]bool{"scrapped": true}, nil
+}
+
+func (p *plant) service() *Service {
+	isShared := func(_ inspection.FrameKey, serial string) bool { return serial == "carrier" }
+	return New(Deps{Results: p, TestSets: p, IsSharedSerial: isShared})
+}
+
+var wholeFrames = &inspection.Recipe{Name: "part"}
+
+// teach returns the images that a request for the model "seat" would learn, apart from the three good files, and the
+// notes on the others. The version to be replaced has learned the images in `earlier`.
+func (p *plant) teach(
+	t *testing.T, r *inspection.Recipe, decisions bool, earlier ...models.TrainingImage,
+) (images []models.TrainingImage, notes string) {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "part", "1")
-	files := m.Files()
-	files[models.ManifestFile] = models.WithoutSections(m.Manifest, "variants")
-	if err := WriteFiles(dir, files); err != nil {
+	req := Request{Name: "seat", Decisions: decisions}
+	var versions []*models.Model
+	if len(earlier) > 0 {
+		versions = append(versions, &models.Model{Ref: inspection.ModelRef{Name: "seat", Version: "1"}})
+		versions[0].Manifest.Training.Images = earlier
+	}
+	s := p.service()
+	leftOut, err := s.withCollection(t.Context(), r, &req, p.items, versions)
+	if err != nil {
 		t.Fatal(err)
 	}
-	v := must(openFolder(dir))
-	defer func() { _ = os.RemoveAll(v.copy) }()
-	var inputs []GoldenImage
+	task := worker.TrainTask{For: r, Model: req.Name}
+	s.addExamples(&task, req)
+	for _, e := range task.New {
+		if e.Origin.File = e.Key(); !strings.HasPrefix(e.Key(), "file") {
+			images = append(images, e.Origin)
+		}
+	}
+	return images, strings.Join(leftOut, "\n")
+}
+
+// describe lists images as in "good a, bad x/left".
+func describe(images []models.TrainingImage) string {
+	var words []string
 	for _, im := range images {
-		inputs = append(inputs, GoldenImage{Name: "a", Image: im.Image.Data.Bytes()})
+		words = append(words, map[bool]string{false: "good ", true: "bad "}[im.Defective()]+im.File)
 	}
-	for _, r := range must(v.infer(t.Context(), Config{}, 0.05, inputs, slog.New(slog.DiscardHandler))) {
-		out = append(out, r.Expect[0])
-	}
-	return out
+	slices.Sort(words)
+	return strings.Join(words, ", ")
 }
 
-// wantWrongLabelsShown checks that validation exposes the mislabelled images named in `wrong`. Each image's score must
-// disagree with its label, and the image must be listed in v.Contradicted. An image wrongly labelled as defective need
-// not be listed if it scores like a faint defect.
-func wantWrongLabelsShown(t *testing.T, v Validation, wrong []string) {
-	t.Helper()
-	var good []float64
-	faintestDefect := 1.0
-	byName := map[string]HeldOutScore{}
-	for _, s := range v.Scores {
-		byName[s.Name] = s
-		if !s.Defective {
-			good = append(good, s.Score)
-		} else if !slices.Contains(wrong, s.Name) {
-			faintestDefect = min(faintestDefect, s.Score)
-		}
-	}
-	median := vision.Linear.Quantile(good, 0.5)
-	for _, name := range wrong {
-		s := byName[name]
-		if (s.Score >= ProposedScore) == s.Defective {
-			t.Errorf("%s: got %+v, want a score against its label", name, s)
-		}
-		isLikeFaintDefect := s.Defective && s.Score > max(median, faintestDefect)
-		if !isLikeFaintDefect && !slices.Contains(v.Contradicted, s) {
-			t.Errorf("%+v is not listed; the good median is %.3f, the faintest defect %.3f", s, median, faintestDefect)
-		}
-	}
-	if len(v.Contradicted) > 2*len(wrong) {
-		t.Errorf("%d labels are listed for %d wrong ones", len(v.Contradicted), len(wrong))
-	}
-}
-
-func TestLearningFromLabels(t *testing.T) {
-	if testing.Short() {
-		t.Skip("trains a defect head")
-	}
-	classes := []string{"crack", "pit"}
-	wrong := []string{"crack200", "pit201", "202"} // These three images, 5 % of the total, get the wrong label.
-	good := []GoodImage{surface(t, 200, "crack"), surface(t, 201, "pit")}
-	defects := []DefectImage{{Name: "202", Image: surface(t, 202, "").Image}}
-	for i := range 36 {
-		good = append(good, surface(t, i, ""))
-	}
-	for i := range 21 {
-		im := surface(t, 50+i, classes[i%2])
-		defects = append(defects, DefectImage{Name: im.Name, Image: im.Image, Class: classes[i%2]})
-	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects}))
-	v := m.Validation
-	t.Logf("AUROC %.3f after %.3f, int8 deviation %.3f, contradicted %v", v.AUROC, v.NearestAUROC, m.Int8Deviation,
-		v.Contradicted)
-	if !v.DefectHead || v.AUROC < v.NearestAUROC+0.02 || !slices.Equal(m.Classes, classes) {
-		t.Fatalf("defect head %v, classes %v: want both, and a better AUROC", v.DefectHead, m.Classes)
-	}
-
-	t.Run("new parts are judged and named", func(t *testing.T) {
-		var images []GoodImage
-		kinds := []string{"", "crack", "", "pit"}
-		for i := range 40 {
-			images = append(images, surface(t, 100+i, kinds[i%4]))
-		}
-		mistakes := 0
-		for i, c := range candidates(t, m, images...) {
-			if called := c.Score >= ProposedScore; called != (kinds[i%4] != "") || called && c.Class != kinds[i%4] {
-				t.Logf("%s: %s, %.2f", images[i].Name, c.Class, c.Score)
-				mistakes++
-			}
-		}
-		if mistakes > 5 {
-			t.Errorf("%d of %d parts are misjudged", mistakes, len(images))
-		}
-	})
-	t.Run("wrong labels are shown", func(t *testing.T) { wantWrongLabelsShown(t, v, wrong) })
-	t.Run("both graphs score as training does, also at another threshold", func(t *testing.T) {
-		before := m.Defects[1].Score
-		if err := m.Rethreshold(before); err != nil || math.Abs(m.Defects[1].Score-ProposedScore) > 1e-9 {
-			t.Fatalf("%v, score %v", err, m.Defects[1].Score)
-		}
-		if m.Validation.Escapes <= v.Escapes || !errors.Is(m.Rethreshold(1), inspection.ErrInvalid) {
-			t.Errorf("%d escapes after %d: want more, and an error for the score 1", m.Validation.Escapes, v.Escapes)
-		}
-		files, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		exact, rounded := judge(t, files, defects[0].Image, defects[1].Image, defects[2].Image)
-		for i, score := range exact {
-			if want := m.Defects[i].Score; math.Abs(score-want) > 1e-3 || math.Abs(rounded[i]-want) > 0.08 {
-				t.Errorf("%s: float %.4f, int8 %.4f, training %.4f", defects[i].Name, score, rounded[i], want)
-			}
-		}
-		images := []inspection.Image{defects[0].Image, {}, defects[2].Image}
-		scores, err := m.Score(t.Context(), Config{}, 3, func(i int) (inspection.Image, string, error) {
-			return images[i], "", images[i].Validate()
-		})
-		if err != nil || math.Abs(scores[0]-exact[0])+math.Abs(scores[2]-exact[2]) > 1e-3 ||
-			scores[1] != inspection.NoScore {
-			t.Errorf("Score: got %v, %v; want those of the engine, %v, and none for the second", scores, err, exact)
-		}
-		kept := slices.DeleteFunc(training.Images, func(im models.TrainingImage) bool { return !im.Defective() })
-		if len(kept) != len(defects) || kept[1].Class != "crack" {
-			t.Errorf("the version keeps %d of %d defects, or not their classes", len(kept), len(defects))
-		}
-	})
-}
-
-func TestLabelsWithoutMeaningGiveNoDefectHead(t *testing.T) {
-	if testing.Short() {
-		t.Skip("trains a defect head")
-	}
-	var good []GoodImage
-	var defects []DefectImage
-	for i := range 12 {
-		good = append(good, surface(t, i, ""))
-		defects = append(defects, DefectImage{Image: surface(t, 24+i, "").Image})
-	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects, FloatOnly: true}))
-	if m.Validation.DefectHead || bytes.Contains(m.Graph, []byte("taught/Concat")) {
-		t.Errorf("the model has a defect head, at an AUROC of %.2f", m.Validation.AUROC)
-	}
-}
-
-// Validation must leave out all images of a part together. If another image of the same part stayed in the model, the
-// left-out image would get an unrealistically low anomaly score.
-func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
-	if testing.Short() {
-		t.Skip("trains models")
-	}
-	lowest := map[bool]float64{}
-	for _, named := range []bool{false, true} {
-		var good []GoodImage
-		for i := range 8 {
-			im := blotches(i%4, 4)
-			// Change some pixels slightly, so that two images of the same part are not identical.
-			for p := i / 4; p < len(im.Pix); p += 7 {
-				im.Pix[p]++
-			}
-			good = append(good, GoodImage{Image: asRaw(im)})
-			if named {
-				good[i].Part = fmt.Sprint(i % 4)
-			}
-		}
-		m := must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true}))
-		lowest[named] = m.Threshold / m.float.scorers[0].Banks[0].Weight
-	}
-	if lowest[true] < 5*lowest[false] {
-		t.Errorf("cosine distance of the threshold: %v with parts, %v without", lowest[true], lowest[false])
-	}
-}
-
-func TestDefectHeadCannotHideAGrossUnknownDefect(t *testing.T) {
-	const good, bad = 10, MinDefects
-	tr := trainer{
-		set: trainingSet{
-			images: make([]*image.NRGBA, good),
-			added:  make([]bool, good),
+func TestLearnedLabelIsCheckedAgainstLaterDecisions(t *testing.T) {
+	x := func(kinds ...inspection.DispositionKind) inspection.Result { return decided("x", "1", kinds...) }
+	again := x("false_call")
+	again.Dispositions[0].ID = "after the restore"
+	corrected := kinds{"false_call", "withdrawn", "judged_bad"}
+	for name, tc := range map[string]struct {
+		learned kinds
+		now     []inspection.Result
+		want    bool
+	}{
+		"unchanged":             {kinds{"false_call"}, []inspection.Result{x("false_call")}, false},
+		"the result expired":    {kinds{"false_call"}, nil, false},
+		"withdrawn":             {kinds{"false_call"}, []inspection.Result{x("false_call", "withdrawn")}, true},
+		"inconclusive":          {kinds{"false_call"}, []inspection.Result{x("false_call", "inconclusive")}, true},
+		"confirmed again":       {kinds{"false_call"}, []inspection.Result{x("false_call", "judged_good")}, false},
+		"scrapped in the grid":  {kinds{"false_call"}, []inspection.Result{x("false_call", "bulk judged_bad")}, true},
+		"bad in a later run":    {kinds{"false_call"}, []inspection.Result{decided("y", "1", "real")}, true},
+		"another part is bad":   {kinds{"false_call"}, []inspection.Result{decided("y", "2", "real")}, false},
+		"a defect was cleared":  {kinds{"real"}, []inspection.Result{x("real", "withdrawn", "false_call")}, true},
+		"a restore lost a good": {kinds{"false_call"}, []inspection.Result{x()}, false},
+		"a restore lost a bad":  {kinds{"judged_bad"}, []inspection.Result{x()}, false},
+		"a lost correction":     {corrected, []inspection.Result{x("false_call")}, false},
+		"decided after restore": {corrected, []inspection.Result{again}, true},
+		"the backup has a defect": {
+			kinds{"judged_bad", "withdrawn", "false_call"}, []inspection.Result{x("judged_bad")}, true,
 		},
-		defects: make([]LearnedDefect, bad),
-		parts:   taught.Indices(good + bad),
-	}
-	e := evidence{logits: [][][]float64{nil}}
-	for i := range good + bad {
-		e.nearest = append(e.nearest, []float64{1})
-		e.logits[0] = append(e.logits[0], []float64{float64(i + i/good*50)})
-	}
-	s := taught.Scorer{DefectHead: &taught.DefectHead{Gain: 1}}
-	tr.setThreshold(&s, e, taught.Indices(good))
-	if s.Threshold < 10 || s.DefectHead.Distance(2.1, 0, -9) < s.Threshold ||
-		s.DefectHead.Distance(1.9, 0, -9) > s.Threshold {
-		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.DefectHead.Floor)
+		"a dispute ends in review": {
+			kinds{"false_call"}, []inspection.Result{decided("y", "1", "real", "false_call", "inconclusive")}, true,
+		},
+	} {
+		images, _ := newPlant(x(tc.learned...)).teach(t, wholeFrames, true)
+		l, err := newPlant(tc.now...).service().readLabels(t.Context(), []string{"part"}, images)
+		if err != nil || l.contradicts(images[0]) != tc.want {
+			t.Errorf("%s: got the error %v, or not %t", name, err, tc.want)
+		}
 	}
 }
 
-// Several images of one bad part must count as a single defective part.
-func TestImagesOfOnePartAreOneDefect(t *testing.T) {
-	if testing.Short() {
-		t.Skip("trains a model")
+func TestBadLabelSparesOtherRegionsOnlyIfTheDefectIsKnown(t *testing.T) {
+	p := newPlant(inRegion("right", "real", "", "real"), inRegion("right", "whole", "", "judged_bad"),
+		decided("on a carrier", "carrier", "real"))
+	p.items[len(p.items)-1].Serial = "" // A collection drops such a serial when it is read.
+	p.addFile("sample", inspection.TestDefect, "").Serial = "7"
+	l, err := p.service().readLabels(t.Context(), []string{"part"}, nil)
+	if err != nil {
+		t.Fatal(err)
 	}
-	req := Request{FloatOnly: true}
-	var good []GoodImage
-	for i := range 4 {
-		good = append(good, GoodImage{Image: asRaw(blotches(i, 4))})
-	}
-	for i := range MinDefects {
-		req.Defects = append(req.Defects, DefectImage{Image: asRaw(blotches(50+i, 8)), Part: "the same"})
-	}
-	req.Good = readable(good)
-	m := must(trainSmall(t.Context(), req))
-	if m.Validation.Labelled {
-		t.Error("five images of one part count as five defective parts")
+	serial := func(s string) []string { return models.PartKeys(inspection.Frame{Serial: s}, inspection.ImageInfo{}) }
+	for name, tc := range map[string]struct {
+		im   models.TrainingImage
+		want bool
+	}{
+		"the defect's region":          {models.TrainingImage{Result: "real", Region: "right"}, true},
+		"another region":               {models.TrainingImage{Result: "real", Region: "left"}, false},
+		"the whole frame":              {models.TrainingImage{Result: "real"}, true},
+		"a part judged as a whole":     {models.TrainingImage{Result: "whole", Region: "left"}, true},
+		"an engineer's bad file":       {models.TrainingImage{Part: []string{"bytes of sample"}, Region: "left"}, true},
+		"another view of that file":    {models.TrainingImage{Part: serial("7")}, false},
+		"another part on that carrier": {models.TrainingImage{Part: serial("carrier")}, false},
+	} {
+		if got := l.contradicts(tc.im); got != tc.want {
+			t.Errorf("%s: got %t", name, got)
+		}
 	}
 }

@@ -6,7 +6,7 @@
 
 Needs PyTorch (Debian's python3-torch) to read the weights. Batch normalisations are folded into the convolutions before
 them. Strided layers pad as TensorFlow's "SAME" does, on even sides: the weights were trained so. --whole FILE writes
-the whole classifier too, to try the weights on a photograph. Writes internal/teach/taught/backbone.onnx.
+the whole classifier too, to try the weights on a photograph. Writes internal/teach/graph/backbone.onnx.
 """
 
 import argparse
@@ -99,7 +99,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("weights", type=pathlib.Path)
     parser.add_argument(
-        "--out", type=pathlib.Path, default=pathlib.Path(__file__).parents[2] / "internal/teach/taught/backbone.onnx"
+        "--out", type=pathlib.Path, default=pathlib.Path(__file__).parents[2] / "internal/teach/graph/backbone.onnx"
     )
     parser.add_argument("--whole", type=pathlib.Path)
     args = parser.parse_args()

@@ -25,7 +25,7 @@ import onnxruntime
 from onnx import TensorProto, helper, numpy_helper
 from PIL import Image, ImageDraw, ImageFilter
 
-FOLDER = pathlib.Path(__file__).parents[2] / "internal/teach/taught"
+FOLDER = pathlib.Path(__file__).parents[2] / "internal/teach/graph"
 FLOAT_LAYERS = 3
 IMAGES, SIDE = 64, 192
 HEADROOM = 1.25  # of a linear activation's range over the largest value in calibration

@@ -22,7 +22,7 @@ func TestLargeTemporaryFilesBorrowTheirSpace(t *testing.T) {
 		"internal/cli/demo/run.go",        // This creates the data directory for a separate demo node.
 		"internal/cli/gerber/raster.go",   // This writes only the image of one circuit-board layer.
 		"internal/datadir/setaside.go",    // only renames files
-		"internal/teach/golden.go",        // This writes only links and a small manifest.
+		"internal/teach/train/golden.go",  // This writes only links and a small manifest.
 	}
 	temporary := regexp.MustCompile(`os\.(MkdirTemp|CreateTemp)\(|ParseMultipartForm\(`)
 	visit := func(path string, _ fs.DirEntry, err error) error {

@@ -23,8 +23,8 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/scratch"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/graph"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 // inventoryFile names the file that tells a backup what to include: the node's settings, and the node's files outside
@@ -60,7 +60,7 @@ func newInventory(cfg config.Config) (v inventory, err error) {
 	v.Files = cfg.Files()
 	v.Reserve = int64(cfg.Images.MinFree)
 	if cfg.Models.Dir != "" {
-		v.Files[backboneKey] = filepath.Join(cfg.Models.Dir, teach.BackboneFile)
+		v.Files[backboneKey] = filepath.Join(cfg.Models.Dir, train.BackboneFile)
 	}
 	for key, path := range v.Files {
 		v.Files[key] = absolute(path)
@@ -116,7 +116,7 @@ func (v inventory) options(withoutImages bool) datadir.BackupOptions {
 			}
 			file, err := os.ReadFile(path)
 			if err == nil {
-				_, err = taught.ReadDINO(file)
+				_, err = graph.ReadDINO(file)
 			}
 			return err
 		},

@@ -42,7 +42,7 @@ type Bindings interface {
 }
 
 // Labels checks the training images of taught models against what people say about those parts today, and repeats the
-// warnings that teaching gave about those images. See the implementation, learn.Service, for details.
+// warnings that teaching gave about those images. See the implementation, teach.Service, for details.
 type Labels interface {
 	Mislabelled(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
 	UnacceptedWarnings(e draft.Effect) []inspection.Problem

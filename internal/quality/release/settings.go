@@ -11,7 +11,7 @@ import (
 )
 
 // Trials reports whether a recipe's camera settings have been tested with a real image. See the implementation,
-// trial.Service, for details.
+// editor.Service, for details.
 type Trials interface {
 	HasTried(ctx context.Context, r *inspection.Recipe, view string) (bool, error)
 }

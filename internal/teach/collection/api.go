@@ -126,7 +126,7 @@ func (s handlers) GetCollectionScores(
 	return thresholds.FromScoreReport(report), err
 }
 
-// asEdited returns a version in the form in which package trial takes a recipe.
+// asEdited returns a version in the form in which package editor takes a recipe.
 func asEdited(v draft.Version) draft.Request {
 	change := inspection.RecipeChange{YAML: v.Source.Body, Templates: recipe.Templates(v.Recipe)}
 	req := draft.Request{Recipes: []inspection.RecipeChange{change}}

@@ -13,12 +13,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
-	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -36,8 +36,8 @@ type Deps struct {
 	Models     *models.Repository
 	Sets       *testset.Service
 	Replays    *replay.Service
-	Learner    *learn.Service
-	Trials     *trial.Service
+	Learner    *teach.Service
+	Trials     *editor.Service
 	Thresholds *thresholds.Service
 }
 

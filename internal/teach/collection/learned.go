@@ -6,8 +6,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/teach/learn"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/models"
 )
@@ -22,7 +22,7 @@ type learnedCrop struct {
 	class   int            // class is the number of the class with which a classifier has learned the crop, or else 0.
 }
 
-// learnedCrops returns the training images of the version's models, by their learn.TrainingKeys.
+// learnedCrops returns the training images of the version's models, by their teach.TrainingKeys.
 func (r result) learnedCrops() map[string][]learnedCrop {
 	toolOf := map[string]string{}
 	for _, g := range r.version.Recipe.Regions {
@@ -34,7 +34,7 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 		for _, im := range m.Manifest.Training.Images {
 			class, _ := classes.ByName(im.Class)
 			crop := learnedCrop{
-				heldOut: inspection.Defect{Tool: tool, Region: im.Region, Class: taught.Anomaly},
+				heldOut: inspection.Defect{Tool: tool, Region: im.Region, Class: graph.Anomaly},
 				bad:     im.Defective(),
 				class:   class.Number,
 				object:  im.ObjectBox(),
@@ -45,7 +45,7 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 			if tool == "" || toolOf[im.Region] == tool {
 				crop.heldOut.Score = im.HeldOutScore
 			}
-			for _, key := range learn.TrainingKeys(im) {
+			for _, key := range teach.TrainingKeys(im) {
 				learned[key] = append(learned[key], crop)
 			}
 		}

@@ -2,10 +2,10 @@ package collection
 
 import (
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
-	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -53,7 +53,7 @@ func (r result) mistakes() *assayv1.Mistakes {
 // CountedVerdict returns a function that gives the verdict by which a collection's test would count an image, if a
 // recipe gives that image a certain judgement. The editor uses it, so that its counts for an unsaved recipe are those
 // of the draft that it would save.
-func CountedVerdict(repo *models.Repository) trial.VerdictCounter {
+func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 	return func(r *inspection.Recipe, it inspection.TestItem, j inspection.Judgement) (_ inspection.Verdict, err error) {
 		if j.Verdict == inspection.Undetermined {
 			return j.Verdict, nil

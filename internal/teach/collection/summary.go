@@ -7,8 +7,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -77,10 +77,10 @@ func (r result) advice(goodParts, badParts int) (all []assayv1.Advice) {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(r.taught)), isSurface) {
 		return nil
 	}
-	if goodParts < teach.ManyTaughtParts {
+	if goodParts < train.ManyTaughtParts {
 		all = append(all, assayv1.Advice_ADVICE_MORE_GOOD_PARTS)
 	}
-	if badParts < teach.MinIndependentDefects {
+	if badParts < train.MinIndependentDefects {
 		all = append(all, assayv1.Advice_ADVICE_MORE_BAD_PARTS)
 	}
 	if slices.ContainsFunc(r.images, r.hasSmallDefect) {
@@ -128,7 +128,7 @@ func (r result) picture() string {
 	return oldest.ID
 }
 
-// hasSmallDefect reports whether a marked defect is narrower than teach.MinDefectPixels in the input of a taught model.
+// hasSmallDefect reports whether a marked defect is narrower than train.MinDefectPixels in the input of a taught model.
 func (r result) hasSmallDefect(im image) bool {
 	for _, box := range im.item.Boxes {
 		for tool, m := range r.taught {
@@ -136,7 +136,7 @@ func (r result) hasSmallDefect(im image) bool {
 			input := m.Manifest.Inputs[0]
 			// An area of size 0 gives an infinite width.
 			width := min(box.W()*float64(input.Width)/area.W(), box.H()*float64(input.Height)/area.H())
-			if width < teach.MinDefectPixels && !m.Manifest.Sorts() {
+			if width < train.MinDefectPixels && !m.Manifest.Sorts() {
 				return true
 			}
 		}

@@ -9,12 +9,12 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/eval"
-	"github.com/assay-vision/assay/internal/teach/learn"
-	"github.com/assay-vision/assay/internal/teach/trial"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -36,7 +36,7 @@ func (s handlers) handleTeach(h *http.Request, r *teachRequest, files api.FormFi
 }
 
 func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
-	req := learn.Request{
+	req := teach.Request{
 		Grade:        r.GetGrade(),
 		Size:         int(r.GetSize()),
 		CycleTime:    r.GetCycleTime().AsDuration(),
@@ -71,11 +71,11 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 	})
 }
 
-func wantsDraft(r *teachRequest, made learn.Taught) bool {
+func wantsDraft(r *teachRequest, made teach.Taught) bool {
 	return !r.GetDryRun() && !r.GetNoDraft() && (len(made.Outliers) == 0 || r.GetAcceptOutliers())
 }
 
-func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Request) (*teachResponse, error) {
+func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req teach.Request) (*teachResponse, error) {
 	req.Name = r.GetRecipe()
 	req.ReviewShare = r.GetReviewShare()
 	req.Align.WholeCrop = r.GetWholeCrop()
@@ -84,7 +84,7 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Re
 	}
 	made, err := d.Learner.Teach(ctx, nil, req)
 	if err != nil || !wantsDraft(r, made) {
-		return learn.FromTaught(made), err
+		return teach.FromTaught(made), err
 	}
 	if made.Hidden > 0 && !r.GetNewProduct().GetAcceptHidden() {
 		return nil, fmt.Errorf(
@@ -98,9 +98,9 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req learn.Re
 }
 
 // setAreas copies the choices about what a new product's model sees. The error wraps inspection.ErrInvalid.
-func setAreas(req *learn.Request, m *assayv1.NewProduct) error {
+func setAreas(req *teach.Request, m *assayv1.NewProduct) error {
 	const minBoxSide, maxCoordinate = 16, 100_000
-	req.Align.Choice = cmp.Or(teach.AlignChoice(m.GetAlign()), teach.AlignAuto)
+	req.Align.Choice = cmp.Or(train.AlignChoice(m.GetAlign()), train.AlignAuto)
 	req.Align.AnyAngle = m.GetAnyAngle()
 	req.Ignore = proto.MapSlice(m.GetIgnore(), proto.ToBox)
 	for _, p := range m.GetOutline() {
@@ -130,23 +130,23 @@ func setAreas(req *learn.Request, m *assayv1.NewProduct) error {
 func (d Deps) teachEdited(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.Request,
+	req teach.Request,
 	files api.FormFiles,
 ) (*teachResponse, error) {
-	edited, err := trial.EditedDraft(files, r.GetEdited())
+	edited, err := editor.EditedDraft(files, r.GetEdited())
 	if err != nil {
 		return nil, err
 	}
 	made, err := d.teachTool(ctx, r, req, edited)
 	if err != nil || !wantsDraft(r, made) {
-		return learn.FromTaught(made), err
+		return teach.FromTaught(made), err
 	}
 	edited.By = req.By
 	return d.saveDraft(ctx, edited, made)
 }
 
 // teachVersion teaches a model of the active version or of a saved draft again.
-func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Request) (*teachResponse, error) {
+func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req teach.Request) (*teachResponse, error) {
 	v, err := d.version(ctx, r)
 	if err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Reque
 	}
 	made, err := d.teachTool(ctx, r, req, asEdited(edited))
 	made.Notes = slices.Concat(made.Notes, notes)
-	resp := learn.FromTaught(made)
+	resp := teach.FromTaught(made)
 	if err != nil || !wantsDraft(r, made) {
 		return resp, err
 	}
@@ -180,9 +180,9 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req learn.Reque
 func (d Deps) teachTool(
 	ctx context.Context,
 	r *teachRequest,
-	req learn.Request,
+	req teach.Request,
 	edited draft.Request,
-) (made learn.Taught, err error) {
+) (made teach.Taught, err error) {
 	change := &edited.Recipes[0]
 	if share := r.GetReviewShare(); share != 0 {
 		if change.YAML, err = recipe.SetReviewShare(change.YAML, share); err != nil {
@@ -231,7 +231,7 @@ func (d Deps) teachTool(
 
 // writeObjectSizes writes the sizes of the good objects into each region of recipe r whose objects the named model
 // checks.
-func writeObjectSizes(made *learn.Taught, r *inspection.Recipe, model string) (err error) {
+func writeObjectSizes(made *teach.Taught, r *inspection.Recipe, model string) (err error) {
 	sizes := made.Objects
 	crop := []float64{float64(sizes.Crop.Width), float64(sizes.Crop.Height)}
 	for _, g := range r.Regions {
@@ -255,7 +255,7 @@ func writeObjectSizes(made *learn.Taught, r *inspection.Recipe, model string) (e
 
 // fitToFirstVersion adapts recipe r to a model that had no version yet. The thresholds stay, because they were not
 // chosen on an earlier version's scale. The budget is raised if necessary, because nobody could know the model's speed.
-func fitToFirstVersion(made *learn.Taught, r *inspection.Recipe) (err error) {
+func fitToFirstVersion(made *teach.Taught, r *inspection.Recipe) (err error) {
 	made.Changes = nil
 	made.RejectNotes = nil
 	if made.Limits.MinMean != nil && r.Image.MinMean == nil && r.Image.MaxMean == nil {
@@ -270,7 +270,7 @@ func fitToFirstVersion(made *learn.Taught, r *inspection.Recipe) (err error) {
 
 // addBrightnessLimits writes the image limits of a new classifier into its recipe, so that a failed lamp does not count
 // as a run of bad parts. If the recipe has no section `image` to edit, a note names the limits instead.
-func addBrightnessLimits(made *learn.Taught) {
+func addBrightnessLimits(made *teach.Taught) {
 	lowest, highest := *made.Limits.MinMean, *made.Limits.MaxMean
 	text, err := recipe.SetLimit(made.Recipe.YAML, maxMean, highest)
 	if err == nil {
@@ -314,7 +314,7 @@ func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) 
 
 // saveDraft saves a draft with the recipe and the model version that teaching has made, and with the other model
 // versions of req.
-func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.Taught) (*teachResponse, error) {
+func (d Deps) saveDraft(ctx context.Context, req draft.Request, made teach.Taught) (*teachResponse, error) {
 	isReplaced := func(m inspection.ModelSelector) bool { return m.Name == made.Model.Name }
 	version := inspection.ModelSelector{Name: made.Model.Name, Version: made.Model.Version}
 	req.Models = append(slices.DeleteFunc(req.Models, isReplaced), version)
@@ -328,7 +328,7 @@ func (d Deps) saveDraft(ctx context.Context, req draft.Request, made learn.Taugh
 		req.Reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*made.Hidden)
 	}
 	saved, err := d.Catalog.SaveDraft(ctx, req)
-	resp := learn.FromTaught(made)
+	resp := teach.FromTaught(made)
 	resp.Draft = saved.ID
 	return resp, err
 }

@@ -5,16 +5,16 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 // leastShare is the review share that stands for a threshold above all good scores. It is less than one in
-// teach.LineParts, so teach.Threshold flags no part with it.
+// train.LineParts, so train.Threshold flags no part with it.
 const leastShare = 0.001
 
 // MatchedShare is the review share that corresponds to a threshold which an engineer has chosen.
 type MatchedShare struct {
-	Share float64 // from 0 to teach.MaxReviewShare; 0 means that there is none
+	Share float64 // from 0 to train.MaxReviewShare; 0 means that there is none
 	Parts int     // the number of good parts on which Share was measured
 	// Undecided is how many of the Parts were flagged on the line and count as good although nobody has decided them.
 	Undecided int
@@ -36,7 +36,7 @@ func (c *partCount) add(other partCount, weight float64) {
 //
 // The share is measured on the confirmed good parts. Operators confirm almost only flagged parts, so the line's passed
 // parts count in the same proportion. For example, if operators have cleared 10 of 40 flagged parts, a quarter of the
-// passed parts counts too. With fewer than teach.MinLineParts confirmed parts, every undecided part counts as good.
+// passed parts counts too. With fewer than train.MinLineParts confirmed parts, every undecided part counts as good.
 //
 // `unconfirmed` contains the results that were collected but have no label. They always count, because confirming in
 // bulk takes only the parts that passed, and the share of those alone would be too low.
@@ -80,7 +80,7 @@ func MatchShare(
 		}
 	}
 	ordinary := good
-	if good.add(cleared, 1); good.parts < teach.MinLineParts {
+	if good.add(cleared, 1); good.parts < train.MinLineParts {
 		good.add(waiting, 1)
 		good.add(passed, 1)
 		matched.Undecided = int(waiting.parts + stoppedCollected.flagged)
@@ -89,14 +89,14 @@ func MatchShare(
 	}
 	good.add(collected, 1)
 	// Passed parts that nobody has confirmed must not loosen a share that enough confirmed parts show by themselves.
-	if ordinary.parts >= teach.MinLineParts && ordinary.flagged/ordinary.parts > good.flagged/good.parts {
+	if ordinary.parts >= train.MinLineParts && ordinary.flagged/ordinary.parts > good.flagged/good.parts {
 		good = ordinary
 	}
 	if good.parts == 0 {
 		return matched
 	}
 	share := good.flagged / good.parts / fractionOfRuns(model, r)
-	matched.Share = min(max(math.Ceil(share*1e4-1e-6)/1e4, leastShare), teach.MaxReviewShare)
+	matched.Share = min(max(math.Ceil(share*1e4-1e-6)/1e4, leastShare), train.MaxReviewShare)
 	matched.Parts = int(math.Round(good.parts))
 	matched.FlagsNone = good.flagged == 0
 	return matched
@@ -132,7 +132,7 @@ func fractionOfRuns(model inspection.ModelSelector, r *inspection.Recipe) float6
 	own.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g inspection.Region) bool {
 		return r.Tools[g.Tool].Model != model
 	})
-	return float64(teach.RunsPerPart(&own)) / float64(teach.RunsPerPart(r))
+	return float64(train.RunsPerPart(&own)) / float64(train.RunsPerPart(r))
 }
 
 // onePart returns the count of a single part.

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 func (s *Service) isTaught(r *inspection.Recipe, class string) bool {
@@ -34,14 +34,14 @@ func proposeByShare(r *inspection.Recipe, rules int, c ClassScores) (reviewAt fl
 			highest = min(highest, below(score))
 			score = current.ReviewAt
 		}
-		if (p.Truth == inspection.TruthGood || p.Truth == inspection.TruthUndecided) && len(good) < teach.LineParts {
+		if (p.Truth == inspection.TruthGood || p.Truth == inspection.TruthUndecided) && len(good) < train.LineParts {
 			good = append(good, score)
 		}
 	}
-	if len(good) < teach.MinLineParts {
+	if len(good) < train.MinLineParts {
 		return current.ReviewAt, false
 	}
-	limit := teach.Threshold(good, nil, cmp.Or(r.ReviewShare, teach.LineReviewShare)/float64(rules))
+	limit := train.Threshold(good, nil, cmp.Or(r.ReviewShare, train.LineReviewShare)/float64(rules))
 	// Scores below ReportAt are not recorded, so the limit is meaningful only above that value.
 	if limit <= r.ReportAt {
 		return current.ReviewAt, true

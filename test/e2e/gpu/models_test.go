@@ -11,8 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
@@ -74,7 +74,7 @@ func compareSelectingModel(t *testing.T, grade, size string) {
 	images := t.TempDir()
 	// With ten images, most patches of a golden image are in the memory bank, and tie for the last selected places.
 	testutil.NoError(t, parts.Write(images, 0, slices.Repeat([]parts.Defect{parts.Good}, 10)))
-	backbone := testutil.TempFile(t, teach.BackboneFile, taughttest.Backbone(t))
+	backbone := testutil.TempFile(t, train.BackboneFile, graphtest.Backbone(t))
 	teacher := testutil.NewEmptyChildNode(t, "models.dir="+filepath.Dir(backbone)).Start()
 	teacher.Teach("--grade", grade, "--size", size, "--align=none", "--name", name, images)
 	taught := teacher.DownloadModels(name)

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -38,7 +38,7 @@ tools: {lot: {text: {expect: "LOT 4725", verify_signs: true, model: %s}}}
 		return found
 	}
 	graph := filepath.Join(os.Getenv("ASSAY_TEST_TEXT_MODEL"), "inference.onnx")
-	backbone := testutil.TempFile(t, "backbone.onnx", string(taughttest.Backbone(t)))
+	backbone := testutil.TempFile(t, "backbone.onnx", string(graphtest.Backbone(t)))
 
 	if code := a.Call(http.MethodPost, "/v1/addons", "", nil); code != http.StatusForbidden {
 		t.Errorf("a local caller gets %d, want 403", code)

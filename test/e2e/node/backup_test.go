@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/datadir"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -88,7 +88,7 @@ func TestABackupNamesDamagedFilesAndSavesTheRest(t *testing.T) {
 		c.Models.Dir = t.TempDir()
 		c.Images.Compress = true
 	})
-	backbone := testutil.WriteFile(t, filepath.Join(n.Config.Models.Dir, teach.BackboneFile), taughttest.Backbone(t))
+	backbone := testutil.WriteFile(t, filepath.Join(n.Config.Models.Dir, train.BackboneFile), graphtest.Backbone(t))
 	n.MustAssay("--addr", n.ControlAddr(), "models", "install", "backbone", backbone)
 	camera := n.NewCamera("top")
 	frame := n.BadBoard(inspection.FormatJPEG)
@@ -115,7 +115,7 @@ func TestABackupNamesDamagedFilesAndSavesTheRest(t *testing.T) {
 		return paths[0]
 	}
 	damaged := []string{
-		backbone, find("models/*/" + teach.BackboneFile), find("images/*/*/*/*.jpeg"), find("images/*/*/*/*.zst"),
+		backbone, find("models/*/" + train.BackboneFile), find("images/*/*/*/*.jpeg"), find("images/*/*/*/*.zst"),
 	}
 	for _, path := range damaged {
 		data := testutil.ReadFile(t, path)

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -36,12 +36,12 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 
 func TestLightingDriftWarnsAndRefusesNothing(t *testing.T) {
 	t.Parallel()
-	l, err := teach.Train(
+	l, err := train.Train(
 		t.Context(),
 		node.TeachConfig(config.Default()),
-		teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
+		train.Request{Good: func(yield func(train.GoodImage, error) bool) {
 			for i := range 5 {
-				if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
+				if !yield(train.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
 					return
 				}
 			}
@@ -50,7 +50,7 @@ func TestLightingDriftWarnsAndRefusesNothing(t *testing.T) {
 	)
 	testutil.NoError(t, err)
 	dir := t.TempDir()
-	err = teach.WriteFiles(filepath.Join(dir, "cover", "1"), l.Files())
+	err = train.WriteFiles(filepath.Join(dir, "cover", "1"), l.Files())
 	testutil.NoError(t, err)
 	n := testutil.NewNode(t, func(c *config.Config) { c.Models.Dir = dir })
 	n.WriteRecipe("boards.yaml", "name: boards\nmodel: cover\nclasses: {anomaly: {review_at: 0.9}}\nbudget: 60s\n")

@@ -17,8 +17,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -137,7 +137,7 @@ func newFixture(t *testing.T) fixture {
 	cfg.Node.DataDir = f.Config.Node.DataDir
 	// Use a tiny fake backbone. The taught models are checked in as a fixture for each version of Assay, and the real
 	// backbone would add 11 MB each time.
-	cfg.Models.Dir = filepath.Dir(testutil.TempFile(t, teach.BackboneFile, taughttest.Backbone(t)))
+	cfg.Models.Dir = filepath.Dir(testutil.TempFile(t, train.BackboneFile, graphtest.Backbone(t)))
 	f.Config = cfg
 	return f
 }

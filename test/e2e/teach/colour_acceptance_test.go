@@ -16,7 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
@@ -37,12 +37,12 @@ func photographs(t *testing.T, folder string, count int) (files [][]byte) {
 // teachFine returns a line whose product was taught with the real backbone of the grade fine.
 func teachFine(t *testing.T, files [][]byte) *engineer {
 	t.Helper()
-	backbone, err := teach.FindBackbone(filepath.Join(testenv.Root(), "build", "eval-taught"))
+	backbone, err := train.FindBackbone(filepath.Join(testenv.Root(), "build", "eval-taught"))
 	if err != nil {
 		t.Fatalf("%v: run make eval SUITE=taught, which downloads it", err)
 	}
 	dir := t.TempDir()
-	testutil.WriteFile(t, filepath.Join(dir, teach.BackboneFile), backbone)
+	testutil.WriteFile(t, filepath.Join(dir, train.BackboneFile), backbone)
 	l := startLine(t, func(c *config.Config) { c.Models.Dir = dir })
 	must(l.create(files, "grade=fine", "cycle_time={seconds:600}"))
 	return &engineer{line: l}

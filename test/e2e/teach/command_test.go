@@ -20,8 +20,8 @@ import (
 
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -119,7 +119,7 @@ func TestPageAndCommandLineTeachTheSameModel(t *testing.T) {
 
 func TestCommandTeachesADraftAndThenTeachesAgainFromTheCollection(t *testing.T) {
 	t.Parallel()
-	backbone := testutil.TempFile(t, teach.BackboneFile, taughttest.Backbone(t))
+	backbone := testutil.TempFile(t, train.BackboneFile, graphtest.Backbone(t))
 	l := startLine(t, func(c *config.Config) { c.Models.Dir = filepath.Dir(backbone) })
 	dir := t.TempDir()
 	good := writeCovers(dir, "good", 0, 4, parts.Good)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -304,7 +304,7 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 func TestTeachingAgainChangesTheGradeAndTakesFilesAndDecisions(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
-	backbone := testutil.TempFile(t, teach.BackboneFile, string(taughttest.Backbone(t)))
+	backbone := testutil.TempFile(t, train.BackboneFile, string(graphtest.Backbone(t)))
 	l.MustAssay("--addr", l.ControlAddr(), "models", "install", "backbone", backbone)
 	text := must(l.create(goodCovers(4), "size=128", "ignore={x1:0 y1:0 x2:40 y2:40}")).GetYaml()
 	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))

@@ -28,8 +28,8 @@ import (
 	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/internal/sim/smalldisk"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
-	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
+	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -218,7 +218,7 @@ func largeCovers(t *testing.T, first int) (files map[string][]byte, dir string) 
 		files[fmt.Sprintf("%d.jpg", i)] = append(file, jpeg[2:]...)
 	}
 	dir = t.TempDir()
-	check(teach.WriteFiles(filepath.Join(dir, "good"), files))
+	check(train.WriteFiles(filepath.Join(dir, "good"), files))
 	return files, dir
 }
 
@@ -228,7 +228,7 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 	covers, coversDir := largeCovers(t, 0)
 	testCovers, _ := largeCovers(t, 4)
 	_, moreCoversDir := largeCovers(t, 8)
-	backbone := map[string][]byte{teach.BackboneFile: taughttest.Backbone(t)}
+	backbone := map[string][]byte{train.BackboneFile: graphtest.Backbone(t)}
 
 	n.run("assay teach", 40, n.assay("teach", "--name=cover", "--size=128", "--grade=standard", "--release", coversDir))
 	n.upload("/v1/testsets/cover/files", 30, "good", testCovers)

@@ -1,0 +1,169 @@
+package train
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/internal/teach/graph"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	// ProposedScore is the threshold at which a trained model reports a defect. It is the same for all models, because
+	// training scales each model's scores to fit.
+	ProposedScore = 0.5
+	// MinDefects is the minimum number of defective parts needed to train a defect head.
+	MinDefects = 5
+)
+
+// Validation is the result of cross-validation. To score a training image, all images of the same physical part are
+// held out from training.
+type Validation struct {
+	// DefectHead is true if the model has a defect head beside its nearest-neighbour score.
+	DefectHead bool
+	// Labelled is true if there were enough bad parts (MinDefects) to try training a defect head.
+	Labelled bool
+	Scores   []HeldOutScore // Scores has one entry per training image, with the good images first.
+	// Good and Defective count the images in Scores. FalseCalls counts the good images that the model flags, and
+	// Escapes counts the defective images that it misses.
+	Good, FalseCalls, Defective, Escapes int
+	// Contradicted lists the images that may be labelled wrongly, the most doubtful first.
+	Contradicted []HeldOutScore
+	// AUROC is the area under the ROC curve of Scores, from 0 to 1. NearestAUROC is the same measure for the model
+	// without its defect head. Both are 0 if there are no bad images.
+	AUROC, NearestAUROC float64
+}
+
+// HeldOutScore contains an image's true label and its score from cross-validation.
+type HeldOutScore struct {
+	Name      string
+	Part      string // Part identifies the physical part in the image. It may be empty.
+	Defective bool
+	Selected  bool    // Selected is as in DefectImage.
+	Score     float64 // Score is the anomaly score, from 0 to 1.
+}
+
+// At returns how many good images would be flagged (falseCalls) and how many bad images would be missed (escapes) at
+// the given threshold.
+func (v Validation) At(threshold float64) (falseCalls, escapes int) {
+	for _, s := range v.Scores {
+		switch called := s.Score >= threshold; {
+		case called && !s.Defective:
+			falseCalls++
+		case !called && s.Defective:
+			escapes++
+		}
+	}
+	return falseCalls, escapes
+}
+
+// Parts counts the model's errors per physical part rather than per image. A part is flagged if any of its images
+// scores at least ProposedScore.
+func (v Validation) Parts() (counts models.HeldOut) {
+	good := map[string]bool{} // These two maps record, for each good or bad part, whether the model has flagged it.
+	bad := map[string]bool{}
+	for _, s := range v.Scores {
+		called, count := good, &counts.FalseCalls
+		if s.Defective {
+			called, count = bad, &counts.Found
+		}
+		part := cmp.Or(s.Part, s.Name)
+		isCalled := s.Score >= ProposedScore
+		if !called[part] && isCalled {
+			*count++
+		}
+		called[part] = called[part] || isCalled
+	}
+	counts.GoodParts = len(good)
+	counts.BadParts = len(bad)
+	return counts
+}
+
+// validate builds the cross-validation report for the training images, at the model's threshold.
+func (scales fittedScales) validate(threshold float64, good []int) Validation {
+	t := scales[0].trainer
+	v := Validation{
+		DefectHead: slices.ContainsFunc(scales, func(s fittedScale) bool { return s.scorer.DefectHead != nil }),
+		Labelled:   t.labelled(),
+		Good:       len(good),
+		Defective:  len(t.defects),
+	}
+	e := scales.summarize(scales.ofOwnFold)
+	ofGood := t.heldOut(e, nil, good)
+	ofDefects := t.heldOut(e, nil, t.defective())
+	for k, d := range ofGood {
+		v.Scores = append(v.Scores, HeldOutScore{
+			Name:  t.set.names[good[k]],
+			Part:  t.partName(good[k]),
+			Score: graph.ScoreOf(d, threshold),
+		})
+	}
+	for k, d := range ofDefects {
+		v.Scores = append(v.Scores, HeldOutScore{
+			Name:      t.defects[k].Name,
+			Part:      t.partName(len(t.set.images) + k),
+			Defective: true,
+			Selected:  t.defects[k].Selected,
+			Score:     graph.ScoreOf(d, threshold),
+		})
+	}
+	v.FalseCalls, v.Escapes = v.At(ProposedScore)
+	if v.Defective > 0 {
+		v.AUROC = graph.AUROC(ofGood, ofDefects)
+		e = scales.summarize(scales.withoutHeads)
+		v.NearestAUROC = graph.AUROC(t.heldOut(e, nil, good), t.heldOut(e, nil, t.defective()))
+	}
+	if v.Labelled {
+		v.Contradicted = contradicted(v.Scores[:v.Good], v.Scores[v.Good:])
+	}
+	return v
+}
+
+// contradicted returns the images that are probably mislabelled, most suspicious first.
+//
+// An image is suspect if the model gets it wrong and it scores like the opposite label. For example, a "good" image is
+// suspect if it scores at least as high as 50% of the defective images. If its score is also an outlier for its own
+// label, 10% is enough.
+func contradicted(good, defective []HeldOutScore) (out []HeldOutScore) {
+	const beyondMedian, amongOthers = 0.5, 0.1
+	doubt := func(s HeldOutScore) float64 {
+		others := defective
+		if s.Defective {
+			others = good
+		}
+		surpassed := 0
+		for _, other := range others {
+			if (other.Score > s.Score) == s.Defective {
+				surpassed++
+			}
+		}
+		return float64(surpassed) / float64(len(others))
+	}
+	for _, own := range [][]HeldOutScore{good, defective} {
+		low, high := tukeyFences(own)
+		for _, s := range own {
+			isOutlier := s.Score < low || s.Score > high
+			isMisjudged := (s.Score >= ProposedScore) != s.Defective
+			if isMisjudged && (doubt(s) >= beyondMedian || isOutlier && doubt(s) >= amongOthers) {
+				out = append(out, s)
+			}
+		}
+	}
+	slices.SortStableFunc(out, func(a, b HeldOutScore) int {
+		return cmp.Compare(doubt(b), doubt(a))
+	})
+	return out
+}
+
+// tukeyFences returns the limits beyond which a score is an outlier. They lie 1.5 interquartile ranges outside the
+// quartiles.
+func tukeyFences(images []HeldOutScore) (low, high float64) {
+	var scores []float64
+	for _, s := range images {
+		scores = append(scores, s.Score)
+	}
+	first := vision.Linear.Quantile(scores, 0.25)
+	third := vision.Linear.Quantile(scores, 0.75)
+	return first - 1.5*(third-first), third + 1.5*(third-first)
+}
