@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -60,13 +61,56 @@ func showsFailingClass(it inspection.TestItem, r *inspection.Recipe) bool {
 		})
 }
 
-// chooseClassified is like chooseTeaching, but for a classifier. It returns the newest images first.
-func chooseClassified(
-	items []inspection.TestItem,
+// classifier is the modelKind and the objectRules of a model that sorts regions or objects into classes.
+type classifier struct{ classes []inspection.SortClass }
+
+func (classifier) check(s *Service, r *inspection.Recipe, req Request) error {
+	switch {
+	case req.Decisions:
+		return refusal("%s is a classifier, which learns the class that an operator has given only after an engineer "+
+			"has confirmed it: confirm the classes in the collection, and teach again without decisions", req.Name)
+	case req.DryRun:
+		return fmt.Errorf("%w: model %s is a classifier, which has no dry run: leave out dry_run",
+			inspection.ErrInvalid, req.Name)
+	}
+	return s.checkTeachable(r, req.Name, func(m *models.Model) bool { return m.Manifest.Sorts() })
+}
+
+// inherit keeps nothing, because cross-validation chooses a classifier's settings each time.
+func (classifier) inherit(*Service, *inspection.Recipe, *Request) error { return nil }
+
+func (classifier) checkEnough(req Request) error {
+	if len(req.items) == 0 {
+		return errNoExamples
+	}
+	return nil
+}
+
+func (classifier) isBad(worker.Example) bool { return false }
+
+func (classifier) isTypical(worker.Example) bool { return true }
+
+// maxArea sets no limit, because the classes may have any sizes.
+func (classifier) maxArea([]float64) float64 { return math.Inf(1) }
+
+// wantedObjects takes the labelled objects.
+func (classifier) wantedObjects(c *objectChoice, whole worker.Example, boxes []inspection.Box) func(int) bool {
+	it := c.req.items[whole.Image]
+	given := testset.ObjectLabels(it, c.task.For, whole.Region)
+	if slices.ContainsFunc(given, func(l inspection.ClassLabel) bool { return testset.ObjectAt(boxes, l.Crop) < 0 }) {
+		c.leftOut.add("the finder no longer sees a labelled object of these images", it.Name())
+	}
+	labels := testset.MatchLabels(given, boxes)
+	return func(i int) bool { return labels[i].Number != 0 }
+}
+
+// chooseImages takes the images whose classes agree with their labels, the newest first.
+func (classifier) chooseImages(
 	r *inspection.Recipe,
-	judgedBad map[string]bool,
+	req Request,
+	candidates []inspection.TestItem,
 ) (chosen []inspection.TestItem, notes []string) {
-	items = slices.Clone(items)
+	items := slices.Clone(candidates)
 	slices.SortStableFunc(items, func(a, b inspection.TestItem) int { return b.At.Compare(a.At) })
 	leftOut := omissions{}
 	for _, it := range items {
@@ -77,7 +121,7 @@ func chooseClassified(
 			leftOut.add("no region has one of the classes", name)
 		case it.Image.State != inspection.ImageKept || it.Image.Format == inspection.FormatReduced:
 			leftOut.add("the whole image is not kept", name)
-		case (judgedBad[it.ID] || it.Kind.Truth() == inspection.TruthDefective) && !showsFailingClass(it, r):
+		case (req.choice.judgedBad[it.ID] || it.Kind.Truth() == inspection.TruthDefective) && !showsFailingClass(it, r):
 			leftOut.add("the part is bad, although its classes pass", name)
 		default:
 			chosen = append(chosen, it)
@@ -161,29 +205,26 @@ func takeInTurns(
 	return kept
 }
 
-// trainClassifier is the part of Teach that is special to a classifier.
-func (s *Service) trainClassifier(
+func (k classifier) train(
 	ctx context.Context,
+	s *Service,
 	r *inspection.Recipe,
 	req Request,
 ) (out Taught, trained worker.Trained, _ error) {
-	if req.DryRun {
-		return out, trained, fmt.Errorf("%w: model %s is a classifier, which has no dry run: leave out dry_run",
-			inspection.ErrInvalid, req.Name)
-	}
-	task, err := s.toolTask(ctx, r, req)
+	task, err := s.toolTask(r, req)
 	if err != nil {
 		return out, trained, err
 	}
+	task.Classes = k.classes
 	images := s.addExamples(&task, req)
-	objects, err := s.splitIntoObjects(ctx, &task, req, images)
+	objects, err := s.splitIntoObjects(ctx, k, &task, req, images)
 	if err != nil {
 		return out, trained, err
 	}
 	classifyExamples(&task, req.items)
 	leftOut := objects.leftOut
 	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
-	out.Objects = ObjectSizes{fitCrops(&task, req), longestGood(task, func(int) bool { return true })}
+	out.Objects = ObjectSizes{fitCrops(k, &task, req), longestGood(task, func(int) bool { return true })}
 	trained, err = s.runTraining(ctx, task, images, nil)
 	if errors.Is(err, inspection.ErrInvalid) {
 		err = withOmissions(err, leftOut.notes())

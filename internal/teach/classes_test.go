@@ -23,13 +23,13 @@ func TestBadPartIsNoExampleOfAPassingClass(t *testing.T) {
 			Classes: []inspection.ClassLabel{{Region: inspection.WholeImage, Number: number}},
 		}
 	}
-	chosen, notes := chooseClassified([]inspection.TestItem{
+	chosen, notes := classifier{}.chooseImages(r, Request{choice: choice{judgedBad: map[string]bool{"scrapped": true, "hole": true}}}, []inspection.TestItem{
 		item("screw", inspection.TestGood, 1),
 		item("hole", inspection.TestDefect, 2),
 		item("scratched", inspection.TestDefect, 1),
 		item("scrapped", inspection.TestGood, 1),
 		item("removed", inspection.TestGood, 3),
-	}, r, map[string]bool{"scrapped": true, "hole": true})
+	})
 	got := proto.MapSlice(chosen, inspection.TestItem.Name)
 	if !slices.Equal(got, []string{"screw", "hole"}) || len(notes) != 2 || !strings.Contains(notes[1], "scrapped") {
 		t.Errorf("got %q with the notes %q", got, notes)

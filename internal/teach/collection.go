@@ -45,6 +45,8 @@ type choice struct {
 	learnedObjects map[inspection.ResultID][]inspection.Box
 	// unaccepted has the IDs of the outliers that those versions have learned, but that nobody has accepted.
 	unaccepted []string
+	// judgedBad has the IDs of the images whose parts an operator has judged bad.
+	judgedBad map[string]bool
 }
 
 func (c choice) groupOf(it inspection.TestItem) group {
@@ -93,13 +95,13 @@ func (s *Service) choiceAfter(earlier []*models.Model) choice {
 // The notes name what is left out.
 func (s *Service) withCollection(
 	ctx context.Context,
+	kind modelKind,
 	r *inspection.Recipe,
 	req *Request,
 	given []inspection.TestItem,
 	earlier []*models.Model,
 ) (notes []string, err error) {
 	c := s.choiceAfter(earlier)
-	isClassifier := classesOf(r, req.Name) != nil
 	wanted := slices.DeleteFunc(slices.Clone(given), func(it inspection.TestItem) bool {
 		// A recipe is tested on the decisions that it inherits from its predecessor, but is not taught from them.
 		isDecided := it.FromProduction() && it.Kind != inspection.TestUndecided && it.Frame.Recipe == r.Name
@@ -113,43 +115,31 @@ func (s *Service) withCollection(
 		return nil, err
 	}
 	// An operator may have judged a part bad after an engineer had confirmed its image.
-	judgedBad, err := s.deps.TestSets.ShowBadParts(ctx, wanted)
-	if err != nil {
+	if c.judgedBad, err = s.deps.TestSets.ShowBadParts(ctx, wanted); err != nil {
 		return nil, err
 	}
 	leftOut := omissions{}
 	wanted = slices.DeleteFunc(wanted, func(it inspection.TestItem) bool {
-		why := c.exclusion(it, judgedBad[it.ID], isClassifier)
-		if why == "" && !isClassifier {
-			why = c.admit(it, r, req.Name)
+		isReserved := it.Use == inspection.UseTesting || hasAny(c.labels.reserved, TrainingKeys(originOf(it)))
+		if isReserved {
+			leftOut.add("the image is reserved for testing", cmp.Or(it.File, it.Serial, it.ID))
 		}
-		if why != "" {
-			leftOut.add(why, cmp.Or(it.File, it.Serial, it.ID))
-		}
-		return why != ""
+		return isReserved
 	})
 	req.choice = c
-	if isClassifier {
-		req.items, notes = chooseClassified(wanted, r, judgedBad)
-	} else {
-		req.items, notes = c.chooseTeaching(wanted, r, req.Name)
-	}
+	req.items, notes = kind.chooseImages(r, *req, wanted)
 	return slices.Concat(leftOut.notes(), notes, lackingImages(earlier, given)), nil
 }
 
-// exclusion returns the reason why an image must not be learned, or "".
-func (c choice) exclusion(it inspection.TestItem, judgedBad, isClassifier bool) string {
-	keys := TrainingKeys(originOf(it))
+// exclusion returns the reason why a surface model must not learn an image, or "".
+func (c choice) exclusion(it inspection.TestItem) string {
 	switch {
-	case it.Use == inspection.UseTesting || hasAny(c.labels.reserved, keys):
-		return "the image is reserved for testing"
-	case isClassifier: // chooseClassified compares the labels with the classes.
 	case it.Kind == inspection.TestUndecided:
 		return "the image has no label"
 	case it.Kind.Truth() == inspection.TruthDefective:
-	case judgedBad:
+	case c.judgedBad[it.ID]:
 		return "an operator has judged the part bad"
-	case c.labels.mayBeBad(keys, ""):
+	case c.labels.mayBeBad(TrainingKeys(originOf(it)), ""):
 		return "another image of the part is labelled bad"
 	}
 	return ""
@@ -224,25 +214,6 @@ func (c choice) chooseTeaching(
 	return chosen, leftOut.notes()
 }
 
-// checkEnough refuses a request whose chosen images cannot give a model.
-func (p Request) checkEnough(r *inspection.Recipe) error {
-	ordinary := 0
-	for _, it := range p.items {
-		if p.choice.groupOf(it) == chosenGood {
-			ordinary++
-		}
-	}
-	switch isClassifier := classesOf(r, p.Name) != nil; {
-	case isClassifier && len(p.items) == 0:
-		return errNoExamples
-	// False calls do not count, because the threshold must not depend on them alone.
-	case !isClassifier && ordinary < minNewImages:
-		return refusal("the collection has %d whole images of ordinary good parts for teaching: "+
-			"add at least %d, and 20 or more if you can", ordinary, minNewImages)
-	}
-	return nil
-}
-
 // lackingImages returns a note for each version that has learned images which are not among `items`. A version keeps
 // only shrunken crops, so these images cannot join the collection.
 func lackingImages(versions []*models.Model, items []inspection.TestItem) (notes []string) {
@@ -262,17 +233,4 @@ func lackingImages(versions []*models.Model, items []inspection.TestItem) (notes
 
 func notTaught(why string, names []string) string {
 	return fmt.Sprintf("Not taught, because %s: %s", why, abbreviatedList(names))
-}
-
-// mustStayUnbinned reports whether the next version of a model must keep its full resolution. Speed is not worth the
-// loss of a known defect, whose reduced image could not test a model with other sampling.
-func (s *Service) mustStayUnbinned(ctx context.Context, r *inspection.Recipe, model string) (bool, error) {
-	active, err := s.deps.Models.Get(model, "")
-	if isUnbinned := err == nil && active.Manifest.Inputs[0].Decode != models.DecodeBinned; !isUnbinned {
-		return false, nil
-	}
-	_, items, err := s.deps.TestSets.Items(ctx, r.Name)
-	return slices.ContainsFunc(items, func(it inspection.TestItem) bool {
-		return it.Image.Format == inspection.FormatReduced && it.Kind.Truth() == inspection.TruthDefective
-	}), err
 }

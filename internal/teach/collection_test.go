@@ -72,7 +72,7 @@ func TestTeachingTakesTheNewestImagesAndDecisionsDisplaceNoOrdinaryOnes(t *testi
 		t.Errorf("got %v, want 1,500 crops, half of them of ordinary good trays", counts)
 	}
 	req := Request{items: items[403:], choice: c}
-	if err := req.checkEnough(wholeFrames); !errors.Is(err, inspection.ErrRefused) {
+	if err := (surface{}).checkEnough(req); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a model from decisions alone: got %v, want a refusal", err)
 	}
 }

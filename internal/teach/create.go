@@ -24,9 +24,18 @@ const (
 	maxHidden = 0.5
 )
 
-// trainProduct is the part of Teach that is special to a new product, for which it also writes the recipe.
-func (s *Service) trainProduct(
+// newProduct is the modelKind of a new product's surface model, for which teaching also writes the recipe.
+type newProduct struct{ surface }
+
+func (newProduct) check(s *Service, _ *inspection.Recipe, req Request) error {
+	return s.checkNameFree(req.Name)
+}
+
+func (newProduct) inherit(*Service, *inspection.Recipe, *Request) error { return nil }
+
+func (newProduct) train(
 	ctx context.Context,
+	s *Service,
 	_ *inspection.Recipe,
 	req Request,
 ) (out Taught, trained worker.Trained, _ error) {
@@ -35,13 +44,9 @@ func (s *Service) trainProduct(
 		return out, trained, err
 	}
 	images := s.addExamples(&task, req)
-	ignore, err := req.blindBoxes(ctx, task.New[0].Frame, images)
-	if err != nil {
+	if task.Ignore, err = req.blindBoxes(ctx, task.New[0].Frame, images); err != nil {
 		return out, trained, err
 	}
-	task.Ignore = ignore
-	task.Align = req.Align
-	task.Outlined = len(req.Outline) > 0
 	if trained, err = s.runTraining(ctx, task, images, nil); err != nil {
 		return out, trained, err
 	}
@@ -107,10 +112,8 @@ func (s *Service) backbone(grade graph.Grade) ([]byte, error) {
 	}
 	file, err := s.deps.Backbone()
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, refusal(
-			"grade fine is not installed: have an admin install it under System > Add-ons " +
-				"or with 'assay models install backbone', or use standard",
-		)
+		return nil, refusal("the backbone of grade %s is not installed: have an admin install it under "+
+			"System > Add-ons or with 'assay models install backbone', or use standard", grade)
 	}
 	return file, err
 }

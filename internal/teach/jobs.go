@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/train"
 )
 
 const (
@@ -34,16 +35,13 @@ type jobKey struct {
 	content   [sha256.Size]byte
 }
 
-// newJobKey hashes the request, including its images. Pass any other input that affects the result in `settings`, which
-// is hashed as JSON.
+// newJobKey hashes the request's images and options, which must already include those inherited from a base version.
+// Pass any other input that affects the result in `settings`, which is hashed as JSON.
 func newJobKey(req Request, settings any) (jobKey, error) {
 	if err := inspection.ValidName("job", req.Job); err != nil {
 		return jobKey{}, err
 	}
-	content := []any{
-		settings, req.Grade, req.Size, req.CycleTime, req.ReviewShare, req.Ignore, req.Outline, req.Align, req.DryRun,
-		req.IgnoreColour,
-	}
+	content := []any{settings, req.Options}
 	for _, it := range req.items {
 		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes, it.Serial)
 	}
@@ -52,6 +50,22 @@ func newJobKey(req Request, settings any) (jobKey, error) {
 		return jobKey{}, fmt.Errorf("%w: %w: give only finite numbers", inspection.ErrInvalid, err)
 	}
 	return jobKey{model: req.Name, id: req.Job, content: sha256.Sum256(text)}, nil
+}
+
+// recipeSettings returns what training takes from recipe r. The time budget is missing on purpose: the console may
+// repeat a request after changing only the budget, and should then get the same job instead of a new training run.
+func recipeSettings(r *inspection.Recipe, isNew bool, req Request) []any {
+	settings := []any{
+		isNew, r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, train.RunsPerPart(r),
+		classesOf(r, req.Name),
+	}
+	if slices.ContainsFunc(r.Regions, func(g inspection.Region) bool { return g.Each != nil }) {
+		settings = append(settings, r.Digest, req.Versions) // The finder's settings decide what is taught.
+	}
+	for _, it := range req.items {
+		settings = append(settings, req.choice.regions(it, r, req.Name), it.Frame.View, it.Frame.Reference)
+	}
+	return settings
 }
 
 type job struct {

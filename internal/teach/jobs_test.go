@@ -43,7 +43,8 @@ func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
 		send(Request{Name: "lid"})
 		want("without a job", context.Canceled, 1)
 
-		req := Request{Name: "lid", Job: "a", DryRun: true}
+		req := Request{Name: "lid", Job: "a"}
+		req.DryRun = true
 		send(req)
 		js.cancel("lid", "a")
 		want("stopped", inspection.ErrRefused, 2)

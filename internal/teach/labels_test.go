@@ -136,7 +136,7 @@ func (p *plant) teach(
 		versions[0].Manifest.Training.Images = earlier
 	}
 	s := p.service()
-	leftOut, err := s.withCollection(t.Context(), r, &req, p.items, versions)
+	leftOut, err := s.withCollection(t.Context(), kindOf(r, req.Name), r, &req, p.items, versions)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -143,10 +142,10 @@ func withVersions(r *inspection.Recipe, versions []inspection.ModelSelector) *in
 
 // objectChoice decides which objects of a task's images are taught (ADR 0182).
 type objectChoice struct {
-	task *worker.TrainTask
-	req  Request
-	// maxArea is the area, in square pixels, above which a blob counts as several objects. It is infinite for a
-	// classifier, whose classes may have any sizes.
+	rules objectRules
+	task  *worker.TrainTask
+	req   Request
+	// maxArea is the area, in square pixels, above which a blob counts as several objects.
 	maxArea float64
 	shown   []worker.ScreenedImage // shown lists the objects that are left out.
 	leftOut omissions
@@ -163,6 +162,7 @@ func (c *objectChoice) leaveOutImage(e worker.Example, why string) {
 // to be taught. The result says what is left out.
 func (s *Service) splitIntoObjects(
 	ctx context.Context,
+	rules objectRules,
 	t *worker.TrainTask,
 	req Request,
 	images worker.Source,
@@ -174,7 +174,7 @@ func (s *Service) splitIntoObjects(
 	if err := s.findObjects(ctx, t, req, frames, images); err != nil {
 		return nil, err
 	}
-	c := &objectChoice{task: t, req: req, maxArea: math.Inf(1), leftOut: omissions{}, isExplained: map[int]bool{}}
+	c := &objectChoice{rules: rules, task: t, req: req, leftOut: omissions{}, isExplained: map[int]bool{}}
 	c.split()
 	if len(t.New) == 0 {
 		const remedy = "check on the product's page that the finder sees the objects, and lay them apart"
@@ -210,7 +210,7 @@ func (c *objectChoice) measureGoodImages() {
 	counts := map[string][]float64{}
 	for _, e := range t.New {
 		found := t.Objects[e.Key()]
-		if len(found.Objects) == 0 || t.Classes == nil && (e.Origin.Defective() || e.Origin.Added) {
+		if len(found.Objects) == 0 || !c.rules.isTypical(e) {
 			continue
 		}
 		whole := 0.0
@@ -229,10 +229,7 @@ func (c *objectChoice) measureGoodImages() {
 		}
 		t.ExtraRuns += max(int(math.Round(sum/float64(len(inImages))))-1, 0)
 	}
-	// A detector's objects have no outline and thus the area 0, so none of them counts as a clump.
-	if t.Classes == nil && len(areas) > 0 {
-		c.maxArea = clumpArea * vision.Median(areas)
-	}
+	c.maxArea = c.rules.maxArea(areas)
 }
 
 // examplesOf returns the examples for the objects of one region of an image.
@@ -240,15 +237,15 @@ func (c *objectChoice) examplesOf(whole worker.Example, objects []inspection.Obj
 	t := c.task
 	it := c.req.items[whole.Image]
 	boxes := boxesOf(objects)
-	isBad := t.Classes == nil && whole.Origin.Defective()
+	isBad := c.rules.isBad(whole)
 	marks := marksByObject(it.Boxes, objects)
 	// A dry run saves nothing, and scores all objects of an unmarked image in order to suggest the bad one.
-	isGuessed := t.ScreenOnly && len(it.Boxes) == 0
+	isGuessed := t.DryRun && len(it.Boxes) == 0
 	if isBad && len(marks) == 0 && !isGuessed {
 		c.leaveOutImage(whole, "no object is marked in these bad images (click the bad objects on the teaching page, "+
 			"or give their boxes in annotations.json)")
 	}
-	isWanted := c.wantedObjects(whole, boxes)
+	isWanted := c.rules.wantedObjects(c, whole, boxes)
 	for i, o := range objects {
 		e := whole
 		e.Object = i + 1
@@ -270,36 +267,6 @@ func (c *objectChoice) examplesOf(whole worker.Example, objects []inspection.Obj
 		}
 	}
 	return examples
-}
-
-// wantedObjects returns a test for the objects of an image that somebody has vouched for. For a classifier, these are
-// the labelled objects. An operator who has cleared a false call vouches only for that object.
-func (c *objectChoice) wantedObjects(whole worker.Example, boxes []inspection.Box) func(int) bool {
-	it := c.req.items[whole.Image]
-	region := whole.Region
-	if c.task.Classes != nil {
-		given := testset.ObjectLabels(it, c.task.For, region)
-		if slices.ContainsFunc(
-			given,
-			func(l inspection.ClassLabel) bool { return testset.ObjectAt(boxes, l.Crop) < 0 },
-		) {
-			c.leftOut.add("the finder no longer sees a labelled object of these images", it.Name())
-		}
-		labels := testset.MatchLabels(given, boxes)
-		return func(i int) bool { return labels[i].Number != 0 }
-	}
-	_, isDecision := c.req.choice.decisions[it.ID]
-	if !isDecision || len(it.Decided.Cleared) == 0 && it.Kind == inspection.TestGood {
-		return func(int) bool { return true }
-	}
-	isCleared := map[int]bool{}
-	for _, place := range c.req.choice.clearedObjects(it, region) {
-		isCleared[testset.ObjectAt(boxes, place)] = true
-	}
-	if delete(isCleared, -1); len(isCleared) == 0 && it.Kind.Truth() == inspection.TruthGood {
-		c.leaveOutImage(whole, "the decision concerns no object that the finder sees")
-	}
-	return func(i int) bool { return isCleared[i] }
 }
 
 // objectClass returns the labelled class of an example that shows an object of the image `it`.
@@ -359,7 +326,9 @@ func marksByObject(marks []inspection.Box, objects []inspection.Object) map[int]
 	byObject := map[int][]inspection.Box{}
 	for _, mark := range marks {
 		if at := testset.ObjectAt(boxes, mark); at >= 0 {
-			byObject[at] = slices.Clip(byObject[at])
+			if _, isMarked := byObject[at]; !isMarked {
+				byObject[at] = nil
+			}
 			continue
 		}
 		centre := inspection.Point{X: (mark.X1 + mark.X2) / 2, Y: (mark.Y1 + mark.Y2) / 2}
@@ -389,9 +358,9 @@ func marksByObject(marks []inspection.Box, objects []inspection.Object) map[int]
 //
 // A size that the recipe states is never reduced. Teaching again does not enlarge it either, because the reduced images
 // of known defects contain only the crops of that size.
-func fitCrops(t *worker.TrainTask, req Request) (size inspection.Size) {
+func fitCrops(rules objectRules, t *worker.TrainTask, req Request) (size inspection.Size) {
 	for _, e := range t.New {
-		if e.Object == 0 || e.Origin.Added || t.Classes == nil && e.Origin.Defective() {
+		if e.Object == 0 || !rules.isTypical(e) {
 			continue
 		}
 		rule := *objectRule(t.For, e.Region)

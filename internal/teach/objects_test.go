@@ -2,7 +2,6 @@ package teach
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 
@@ -22,14 +21,15 @@ func chooseObjects(items []inspection.TestItem, objects map[string][]inspection.
 		Tools:   map[string]inspection.Tool{"surface": {Model: inspection.ModelSelector{Name: "nuts"}}},
 		Regions: []inspection.Region{{Name: "nut", Tool: "surface", Each: &inspection.ObjectRule{MarginPx: 5}}},
 	}
-	task := &worker.TrainTask{Model: "nuts", For: r, ScreenOnly: dryRun, Objects: map[string]worker.FoundObjects{}}
+	task := &worker.TrainTask{Model: "nuts", For: r, Objects: map[string]worker.FoundObjects{}}
+	task.DryRun = dryRun
 	task.Recipes = map[string]*inspection.Recipe{r.Name: r}
 	req := Request{items: items}
 	(&Service{}).addExamples(task, req)
 	for id, found := range objects {
 		task.Objects[id+"/nut"] = worker.FoundObjects{Objects: found, Frame: inspection.Size{Width: 999, Height: 999}}
 	}
-	c := &objectChoice{task: task, req: req, maxArea: math.Inf(1), leftOut: omissions{}, isExplained: map[int]bool{}}
+	c := &objectChoice{rules: surface{}, task: task, req: req, leftOut: omissions{}, isExplained: map[int]bool{}}
 	c.split()
 	return c
 }
@@ -69,7 +69,7 @@ func TestOnlyWholeSingleObjectsAreTaughtAsGood(t *testing.T) {
 		t.Errorf("got the parts %v and %d extra runs, want one part of three objects for each image", p, task.ExtraRuns)
 	}
 	// The objects that are left out must enlarge neither the crops nor the length up to which objects are ignored.
-	size := fitCrops(task, Request{})
+	size := fitCrops(surface{}, task, Request{})
 	length := longestGood(*task, func(int) bool { return true })
 	if size != (inspection.Size{Width: 56, Height: 56}) || task.For.Regions[0].Each.Size != size || length != 63 {
 		t.Errorf("got crops of %v and the length %g, want 56 x 56 and 63", size, length)

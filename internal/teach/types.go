@@ -1,8 +1,6 @@
 package teach
 
 import (
-	"time"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/teach/worker"
@@ -13,12 +11,8 @@ import (
 // Request is a request to teach a model from the images of a product's collection.
 type Request struct {
 	Name string // Name is the model's name, which for a new product is also that of the recipe.
-	// Grade is the model type, "standard" or "fine". By default, teaching again keeps the grade.
-	Grade string
-	// IgnoreColour is the switch "Ignore colour". If it is nil, the model compares colours, unless its active version
-	// was taught to ignore them.
-	IgnoreColour *bool
-	Size         int // Size is the side length of the model's input, in pixels. 0 selects a default.
+	// Options that the request leaves unset are inherited from the version that is replaced, as modelKind.inherit says.
+	train.Options
 	// Only has the IDs of the only images to teach from. If it is empty, all images for teaching are candidates.
 	Only []string
 	// Decisions also makes the operators' decisions in the collection candidates.
@@ -35,20 +29,11 @@ type Request struct {
 	Base   *models.Model
 	items  []inspection.TestItem // the images that were chosen from the collection
 	choice choice
-	// CycleTime is the time from one part to the next. It decides a first version's grade.
-	CycleTime time.Duration
-	// ReviewShare is the fraction of a new product's good parts that may be sent to review. 0 selects a default.
-	ReviewShare float64
-	Ignore      []inspection.Box // areas to ignore, in px of the frame
-	// Outline is an optional set of points around the part, in frame pixels. Everything outside their convex hull is
-	// ignored.
-	Outline []inspection.Point
-	Align   train.AlignOptions // Align says how the parts are located.
+	// backboneOf is the version whose graph contains the backbone, if the request has inherited a grade that needs one.
+	backboneOf *models.Model
 	// Job is an optional idempotency key. Repeating a request with the same key does not train again.
 	Job string
-	// DryRun only checks the images for problems such as outliers, and saves nothing.
-	DryRun bool
-	By     string // the requester's name
+	By  string // the requester's name
 }
 
 // Taught is the response to Request.

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
@@ -37,15 +38,11 @@ func (s handlers) handleTeach(h *http.Request, r *teachRequest, files api.FormFi
 
 func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFiles) (*teachResponse, error) {
 	req := teach.Request{
-		Grade:        r.GetGrade(),
-		Size:         int(r.GetSize()),
-		CycleTime:    r.GetCycleTime().AsDuration(),
-		IgnoreColour: r.IgnoreColour,
-		Only:         r.GetItems(),
-		Decisions:    r.GetDecisions(),
-		DryRun:       r.GetDryRun(),
-		Job:          r.GetJob(),
-		By:           api.AuthorName(ctx, r.GetBy()),
+		Options:   toOptions(r),
+		Only:      r.GetItems(),
+		Decisions: r.GetDecisions(),
+		Job:       r.GetJob(),
+		By:        api.AuthorName(ctx, r.GetBy()),
 
 		AcceptOutliers: r.GetAcceptOutliers(),
 		AcceptEscapes:  r.GetAcceptEscapes(),
@@ -69,6 +66,20 @@ func (s handlers) teach(ctx context.Context, r *teachRequest, files api.FormFile
 		}
 		return s.deps.teachVersion(ctx, r, req)
 	})
+}
+
+// toOptions converts the options that apply to every teaching. teachNewProduct adds those of a new product.
+func toOptions(r *teachRequest) train.Options {
+	o := train.Options{
+		Grade:     graph.Grade(r.GetGrade()),
+		Side:      int(r.GetSize()),
+		CycleTime: r.GetCycleTime().AsDuration(),
+		DryRun:    r.GetDryRun(),
+	}
+	if r.IgnoreColour != nil {
+		o.Colour = train.ColourUseFor(r.GetIgnoreColour())
+	}
+	return o
 }
 
 func wantsDraft(r *teachRequest, made teach.Taught) bool {
@@ -207,7 +218,7 @@ func (d Deps) teachTool(
 	ref := resolved.Recipe.ModelOf(tool, resolved.Model)
 	if m, err := d.Models.Get(req.Name, ref.Version); err == nil {
 		req.Base = m
-		req.IgnoreColour = cmp.Or(req.IgnoreColour, new(m.Manifest.Training.Colour == models.ColourIgnored))
+		req.Colour = cmp.Or(req.Colour, train.ColourUseFor(m.Manifest.Training.Colour == models.ColourIgnored))
 	}
 	req.Versions = edited.Models
 	if made, err = d.Learner.Teach(ctx, resolved.Recipe, req); err != nil {

@@ -32,10 +32,10 @@ func TestOnlyANewModelOfALargeLocatedPartIsBinned(t *testing.T) {
 		req  Request
 		want models.Decode
 	}{
-		"a new model":      {located, Request{Side: 128}, models.DecodeBinned},
-		"a large input":    {located, Request{Side: 256}, models.DecodeFull},
-		"a whole image":    {whole, Request{Side: 128}, models.DecodeFull},
-		"a reduced defect": {located, Request{Side: 128, Unbinned: true}, models.DecodeFull},
+		"a new model":      {located, Request{Options: Options{Side: 128}}, models.DecodeBinned},
+		"a large input":    {located, Request{Options: Options{Side: 256}}, models.DecodeFull},
+		"a whole image":    {whole, Request{Options: Options{Side: 128}}, models.DecodeFull},
+		"a reduced defect": {located, Request{Options: Options{Side: 128}, Unbinned: true}, models.DecodeFull},
 	} {
 		crop := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.file)}
 		c.req.Good = func(yield func(GoodImage, error) bool) { yield(GoodImage{Image: crop}, nil) }

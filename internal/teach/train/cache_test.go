@@ -29,7 +29,7 @@ func entriesOf(c *diskcache.Cache) []string {
 func TestModelDependsOnNeitherTheCacheNorTheCores(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	good := covers(t, 10)
-	req := Request{Grade: graph.Fine, Backbone: graphtest.Backbone(t), Side: graph.MinSide}
+	req := Request{Options: Options{Grade: graph.Fine, Side: graph.MinSide}, Backbone: graphtest.Backbone(t)}
 	req.Colour = models.ColourCompared
 	version := func(cache *diskcache.Cache, left, images int) map[string][]byte {
 		cfg := Config{Cache: cache}

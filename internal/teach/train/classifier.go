@@ -52,12 +52,11 @@ type Example struct {
 type SortRequest struct {
 	Classes  []inspection.SortClass
 	Examples []Example
-	// Grade selects the backbone. The default is graph.Fine if Backbone is set, and graph.Standard otherwise.
-	Grade    graph.Grade
-	Backbone []byte // the result of FindBackbone
-	// Side makes the model's input about Side*Side pixels large. If it is 0, cross-validation chooses the size.
-	Side        int
-	RunsPerPart int // as in Request
+	// Of the options, a classifier uses Grade and Side. The default grade is graph.Fine if Backbone is set, and
+	// graph.Standard otherwise. If Side is 0, cross-validation chooses the size.
+	Options
+	Backbone    []byte // the result of FindBackbone
+	RunsPerPart int    // as in Request
 	// Progress, if not nil, is called after each example. The count restarts for each size that is tried.
 	Progress func(done, total int)
 }
@@ -189,7 +188,7 @@ func (r SortRequest) validate(cache *diskcache.Cache) (*graph.DINO, error) {
 			return nil, fmt.Errorf("%w: rename the class", err)
 		}
 	}
-	return Request{Grade: r.grade(), Backbone: r.Backbone, Side: r.Side}.validate(cache)
+	return Request{Options: Options{Grade: r.grade(), Side: r.Side}, Backbone: r.Backbone}.validate(cache)
 }
 
 // fit extracts the examples' features, and fits the regression.

@@ -22,7 +22,7 @@ import (
 // requestOf returns a request for the smallest size, with the classes "0", "1", and so on.
 func requestOf(t *testing.T, classes ...[]*image.NRGBA) SortRequest {
 	t.Helper()
-	req := SortRequest{Side: graph.MinSide}
+	req := SortRequest{Options: Options{Side: graph.MinSide}}
 	for c, images := range classes {
 		req.Classes = append(req.Classes, inspection.SortClass{Name: fmt.Sprint(c), Number: c + 1})
 		for i, im := range images {

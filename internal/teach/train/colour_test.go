@@ -58,17 +58,17 @@ func TestBothGraphsScoreAStainAsTeachingDoes(t *testing.T) {
 	stain := image.Rect(64, 16, 96, 48)
 	bad := DefectImage{Image: asPNG(t, "", stained(50, stain)).Image}
 	for _, grade := range []graph.Grade{graph.Standard, graph.Fine} {
-		req := Request{Good: good, Defects: []DefectImage{bad}, Grade: grade, Backbone: graphtest.Backbone(t)}
+		req := Request{Options: Options{Grade: grade}, Good: good, Defects: []DefectImage{bad}, Backbone: graphtest.Backbone(t)}
 		req.Colour = models.ColourIgnored
-		req.FloatOnly = true
+		req.DryRun = true
 		without := must(trainSmall(t.Context(), req)).Defects[0].Score
 		req.Colour = models.ColourCompared
 		// The stand-in for DINOv2 has random weights, which int8 distorts even without colour.
-		req.FloatOnly = grade == graph.Fine
+		req.DryRun = grade == graph.Fine
 		m := must(trainSmall(t.Context(), req))
 		want := m.Defects[0].Score
 		var exact, rounded []float64
-		if req.FloatOnly {
+		if req.DryRun {
 			exact = engineScores(t, m.Files(), []inspection.Image{bad.Image})
 			rounded = exact
 		} else {
@@ -88,7 +88,7 @@ func TestBothGraphsScoreAStainAsTeachingDoes(t *testing.T) {
 }
 
 func TestColourOfAnIgnoredAreaDoesNotCount(t *testing.T) {
-	req := Request{Good: readable(beigeParts(t)), Colour: models.ColourCompared, FloatOnly: true}
+	req := Request{Options: Options{Colour: models.ColourCompared, DryRun: true}, Good: readable(beigeParts(t))}
 	req.Ignore = []inspection.Box{{X2: 40, Y2: 40}}
 	m := must(trainSmall(t.Context(), req))
 	clean := heatmapOf(t, m, stained(50, image.Rectangle{}))
@@ -118,8 +118,8 @@ func TestGreyImagesGiveAModelWithoutColour(t *testing.T) {
 		t.Skip("trains models")
 	}
 	good := readable([]GoodImage{surface(t, 0, ""), surface(t, 1, ""), surface(t, 2, "")})
-	before := must(trainSmall(t.Context(), Request{Good: good, FloatOnly: true}))
-	m := must(trainSmall(t.Context(), Request{Good: good, FloatOnly: true, Colour: models.ColourCompared}))
+	before := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: good}))
+	m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true, Colour: models.ColourCompared}, Good: good}))
 	if m.Colour != "" || !bytes.Equal(m.Graph, before.Graph) {
 		t.Errorf("grey images give another graph, or the colour %q", m.Colour)
 	}
@@ -133,7 +133,7 @@ func TestDefectHeadDoesNotHideAnotherColour(t *testing.T) {
 		grey := surface(t, number, class)
 		return asPNG(t, grey.Name, tinted(must(png.Decode(bytes.NewReader(grey.Image.Data.Bytes()))), 1.1, green, 0.7))
 	}
-	req := Request{Colour: models.ColourCompared}
+	req := Request{Options: Options{Colour: models.ColourCompared}}
 	var good []GoodImage
 	for n := range 16 {
 		good = append(good, part(n, "", 0.95))

@@ -46,7 +46,7 @@ func TestAlteredCopiesAreHeldOutTogether(t *testing.T) {
 		t.Skip("trains a model")
 	}
 	var images []GoodImage
-	req := Request{FloatOnly: true}
+	req := Request{Options: Options{DryRun: true}}
 	for n := range 11 {
 		im := vision.GaussianBlur(blotches(n, 8), 1)
 		images = append(images, asPNG(t, fmt.Sprint(n), im),
@@ -75,7 +75,7 @@ func TestPartsThatAreMerelyAlikeAreNotGrouped(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(covers(t, 12)), FloatOnly: true}))
+	m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: readable(covers(t, 12))}))
 	if got := m.Validation.Parts().GoodParts; got != 12 {
 		t.Errorf("12 covers count as %d parts", got)
 	}

@@ -76,7 +76,7 @@ func TestInferenceScoresMatchTrainingScores(t *testing.T) {
 	scores := map[string]float64{}
 	for name, req := range map[string]Request{
 		"standard": {},
-		"fine":     {Grade: graph.Fine, Backbone: backbone},
+		"fine":     {Options: Options{Grade: graph.Fine}, Backbone: backbone},
 	} {
 		req.Good = readable(images)
 		m := must(trainSmall(t.Context(), req))
@@ -96,7 +96,7 @@ func TestTrainRebuildsAFineModelFromItsFiles(t *testing.T) {
 	}
 	var progress []int
 	first := must(trainSmall(t.Context(), Request{
-		Grade:    graph.Fine,
+		Options:  Options{Grade: graph.Fine},
 		Backbone: graphtest.Backbone(t),
 		Good:     readable(covers(t, 3)),
 		Defects:  []DefectImage{withoutPlate(t, 51, middle)},
@@ -110,7 +110,7 @@ func TestTrainRebuildsAFineModelFromItsFiles(t *testing.T) {
 		t.Errorf("box %v, want %v", d.Boxes[0], want)
 	}
 	second := must(trainSmall(t.Context(), Request{
-		Grade:    graph.GradeOf(first.Graph),
+		Options:  Options{Grade: graph.GradeOf(first.Graph)},
 		Backbone: first.Graph,
 		Good:     readable(covers(t, 3)),
 		Defects:  []DefectImage{withoutPlate(t, 51, middle)},
@@ -146,7 +146,7 @@ func TestDamagedBackboneIsRefused(t *testing.T) {
 	flipped := slices.Clone(file)
 	flipped[bytes.LastIndex(file, []byte("fc1.weight"))+100] ^= 1
 	for name, backbone := range map[string][]byte{"none": nil, "cut": file[:len(file)/2], "one bit": flipped} {
-		_, err := trainSmall(t.Context(), Request{Grade: graph.Fine, Backbone: backbone, Good: readable(nil)})
+		_, err := trainSmall(t.Context(), Request{Options: Options{Grade: graph.Fine}, Backbone: backbone, Good: readable(nil)})
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "make fine") {
 			t.Errorf("%s: %v, want ErrInvalid with the remedy", name, err)
 		}

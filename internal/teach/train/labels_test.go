@@ -171,7 +171,7 @@ func TestLabelsWithoutMeaningGiveNoDefectHead(t *testing.T) {
 		good = append(good, surface(t, i, ""))
 		defects = append(defects, DefectImage{Image: surface(t, 24+i, "").Image})
 	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects, FloatOnly: true}))
+	m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: readable(good), Defects: defects}))
 	if m.Validation.DefectHead || bytes.Contains(m.Graph, []byte("taught/Concat")) {
 		t.Errorf("the model has a defect head, at an AUROC of %.2f", m.Validation.AUROC)
 	}
@@ -197,7 +197,7 @@ func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
 				good[i].Part = fmt.Sprint(i % 4)
 			}
 		}
-		m := must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true}))
+		m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: readable(good)}))
 		lowest[named] = m.Threshold / m.float.scorers[0].Banks[0].Weight
 	}
 	if lowest[true] < 5*lowest[false] {
@@ -233,7 +233,7 @@ func TestImagesOfOnePartAreOneDefect(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
-	req := Request{FloatOnly: true}
+	req := Request{Options: Options{DryRun: true}}
 	var good []GoodImage
 	for i := range 4 {
 		good = append(good, GoodImage{Image: asRaw(blotches(i, 4))})

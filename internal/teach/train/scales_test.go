@@ -51,7 +51,7 @@ func wantGraphToScoreAsTeaching(t *testing.T, m *Model, outlier ScoredImage) {
 
 func TestMultiscaleGraphJoinsItsScalesAsTeachingDoes(t *testing.T) {
 	good := readable(append(covers(t, 9), cover(t, 50, parts.MissingPlate)))
-	m := trainMultiscale(t, Request{Good: good, FloatOnly: true})
+	m := trainMultiscale(t, Request{Options: Options{DryRun: true}, Good: good})
 	wantGraphToScoreAsTeaching(t, m, m.Images[9])
 	if got := engineScore(t, m, cover(t, 50, parts.MissingPlate)); math.Abs(got-m.Images[9].Score) > 1e-3 {
 		t.Errorf("a node scores %.4f, teaching %.4f", got, m.Images[9].Score)
@@ -59,7 +59,7 @@ func TestMultiscaleGraphJoinsItsScalesAsTeachingDoes(t *testing.T) {
 	if graph.GradeOf(m.Graph) != graph.Multiscale {
 		t.Fatalf("the graph has the grade %s", graph.GradeOf(m.Graph))
 	}
-	again := trainMultiscale(t, Request{Good: good, Backbone: m.Graph, FloatOnly: true})
+	again := trainMultiscale(t, Request{Options: Options{DryRun: true}, Good: good, Backbone: m.Graph})
 	if !bytes.Equal(again.Graph, m.Graph) {
 		t.Error("the backbone in the first graph gives another graph")
 	}
@@ -134,16 +134,16 @@ func TestMultiscaleIsSuggestedButNeverChosen(t *testing.T) {
 		pixels int
 		want   *MultiscaleCost
 	}{
-		"enough time":        {Request{CycleTime: time.Second}, large, &cost},
-		"too little time":    {Request{CycleTime: 999 * time.Millisecond}, large, nil},
-		"two views":          {Request{CycleTime: time.Second, RunsPerPart: 2}, large, nil},
+		"enough time":        {Request{Options: Options{CycleTime: time.Second}}, large, &cost},
+		"too little time":    {Request{Options: Options{CycleTime: 999 * time.Millisecond}}, large, nil},
+		"two views":          {Request{Options: Options{CycleTime: time.Second}, RunsPerPart: 2}, large, nil},
 		"no stated time":     {Request{Budget: time.Minute}, large, nil},
-		"a divided region":   {Request{CycleTime: time.Minute, Cells: models.Cells{"a", "b"}}, large, nil},
-		"a small area":       {Request{CycleTime: time.Minute}, large - 1, nil},
-		"the grade standard": {Request{Grade: graph.Standard, CycleTime: time.Minute}, large, nil},
-		"chosen":             {Request{Grade: graph.Multiscale}, 1, &cost},
-		"chosen, too slow":   {Request{Grade: graph.Multiscale, CycleTime: tooSlow.TooSlowFor}, large, &tooSlow},
-		"taught again":       {Request{Grade: graph.Multiscale, Budget: tooSlow.TooSlowFor}, large, &tooSlow},
+		"a divided region":   {Request{Options: Options{CycleTime: time.Minute}, Cells: models.Cells{"a", "b"}}, large, nil},
+		"a small area":       {Request{Options: Options{CycleTime: time.Minute}}, large - 1, nil},
+		"the grade standard": {Request{Options: Options{Grade: graph.Standard, CycleTime: time.Minute}}, large, nil},
+		"chosen":             {Request{Options: Options{Grade: graph.Multiscale}}, 1, &cost},
+		"chosen, too slow":   {Request{Options: Options{Grade: graph.Multiscale, CycleTime: tooSlow.TooSlowFor}}, large, &tooSlow},
+		"taught again":       {Request{Options: Options{Grade: graph.Multiscale}, Budget: tooSlow.TooSlowFor}, large, &tooSlow},
 	} {
 		c.req.Backbone = []byte("backbone")
 		m := must(c.req.choose(planFor(c.pixels)))

@@ -78,7 +78,7 @@ func TestDefectIsCalledBesideAnUnfamiliarExcludedThird(t *testing.T) {
 	for i := range 12 {
 		good = append(good, asPNG(t, strconv.Itoa(i), surface(i, 12, 12)))
 	}
-	m := trainFine(t, Request{Good: readable(good), FloatOnly: true})
+	m := trainFine(t, Request{Options: Options{DryRun: true}, Good: readable(good)})
 	const text = `{name: a, model: a, classes: {'*': {review_at: 0.6}}, budget: 1m, image: {size: [128, 128]},
 regions: [{name: label, kind: exclude, box: [0, 0, 64, 128]}]}`
 	inspect := inspector(t, text, m.Files())
@@ -90,7 +90,7 @@ regions: [{name: label, kind: exclude, box: [0, 0, 64, 128]}]}`
 }
 
 func TestBadPartsKeepAllPatchesAndTheProposalSaysSo(t *testing.T) {
-	req := Request{Good: readable(covers(t, 5)), FloatOnly: true}
+	req := Request{Options: Options{DryRun: true}, Good: readable(covers(t, 5))}
 	selecting := trainFine(t, req).Files()
 	for i := range MinDefects {
 		req.Defects = append(req.Defects, withoutPlate(t, 50+i))

@@ -194,7 +194,7 @@ func TestBothGraphsGiveTheSameScores(t *testing.T) {
 	for i := range 12 {
 		good = append(good, GoodImage{Image: asRaw(blotches(i, 4))})
 	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(good), Ignore: []inspection.Box{{X2: 32, Y2: 32}}}))
+	m := must(trainSmall(t.Context(), Request{Options: Options{Ignore: []inspection.Box{{X2: 32, Y2: 32}}}, Good: readable(good)}))
 	var images []inspection.Image
 	for i, side := range []int{4, 4, 4, 1, 8, 32} {
 		images = append(images, asRaw(blotches(50+i, side)))
@@ -255,7 +255,7 @@ func TestNodeSeesTheTrainingPixels(t *testing.T) {
 	for i := range minImages {
 		images = append(images, GoodImage{Image: asJPEG(plate(i, 4*graph.MinSide+32, 4*graph.MinSide+32))})
 	}
-	m := must(trainSmall(t.Context(), Request{Good: readable(images), FloatOnly: true}))
+	m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: readable(images)}))
 	if score := engineScore(t, m, images[0]); m.Decode != models.DecodeScaled || score != 0 {
 		t.Errorf("decode %s: a training image scores %v, want scaled and 0", m.Decode, score)
 	}

@@ -48,9 +48,7 @@ type GoodImage struct {
 // Request contains the images and options for Train. Training always starts from scratch, so to extend a model, pass
 // its old images together with the new ones.
 type Request struct {
-	// Grade selects the pretrained network to build on. If it is zero and Side is set, graph.Standard is used. If both
-	// are zero, Train takes graph.Fine if that is fast enough.
-	Grade graph.Grade
+	Options
 	// Backbone is the pretrained network that the grades graph.Fine and graph.Multiscale need. Pass the result of
 	// FindBackbone, or the model.onnx of an existing model of such a grade.
 	Backbone []byte
@@ -60,39 +58,25 @@ type Request struct {
 	// Cells names the grid cells into which a large region is divided, if any. Each cell is compared only with good
 	// images of that same cell.
 	Cells models.Cells
-	// Ignore lists areas that the model must ignore, in pixels of the training images.
-	Ignore []inspection.Box
-	// Side sets the size of the model's input, which will have about Side*Side pixels. Zero selects a default.
-	Side int
 	// MaxSide is an upper limit, in pixels, on the default that is chosen when Side is 0. A MaxSide of 0 means no
 	// limit.
 	MaxSide int
-	// CycleTime is the time from one part to the next. 0 means DefaultCycleTime.
-	CycleTime time.Duration
 	// Budget is the time that the model's recipe allows for a frame, or 0 if there is no recipe yet.
 	Budget time.Duration
 	// RunsPerPart is the number of model runs for each part, one per view and region. It includes the runs of the
 	// recipe's other models. Zero means 1. Together, these runs may use half of CycleTime. Each run can cause a false
 	// call, so they also split ReviewShare.
 	RunsPerPart int
-	// ReviewShare is the share of good parts that the model may send to review, at most MaxReviewShare. 0 means
-	// the result of DefaultShareFor.
-	ReviewShare float64
 	// Unbinned keeps a new model from getting models.DecodeBinned.
 	Unbinned bool
 	// Turns is the number of angles at which each good image is used for training. Use more than 1 for parts whose
 	// orientation cannot be determined. The model then stores and searches up to four times as many image patches.
 	Turns int
-	// Colour says whether the model compares colours. Pass the result of ColourUseFor. A model of grey images never
-	// compares colours.
-	Colour models.ColourUse
-	// FloatOnly skips building the int8 graph, to save time.
-	FloatOnly bool
 	// Progress, if not nil, is called after each image's features have been extracted. The last call has done == total.
 	Progress func(done, total int)
 }
 
-// ColourUseFor returns Request.Colour for a state of the switch "Ignore colour".
+// ColourUseFor returns Options.Colour for a state of the switch "Ignore colour".
 func ColourUseFor(ignore bool) models.ColourUse {
 	if ignore {
 		return models.ColourIgnored
@@ -148,7 +132,7 @@ type Model struct {
 	// PixelSize is the factor by which a typical good image is downscaled for the model. For example, it is 4 if 1024
 	// pixels become 256. If the two axes differ, the larger factor is used.
 	PixelSize float64
-	// Choice records how Grade and Size were chosen. It has no timings if the request set FloatOnly together with
+	// Choice records how Grade and Size were chosen. It has no timings if the request set DryRun together with
 	// Grade or Side.
 	Choice Choice
 	// Validation contains the results of cross-validation.
@@ -157,7 +141,7 @@ type Model struct {
 	Rise ThresholdRise
 	// Classes lists the defect classes that the model can recognise, sorted. Any other defect is reported as "anomaly".
 	Classes []string
-	// Hidden is the fraction of the images that is masked by Request.Ignore. It is measured both by area and by the
+	// Hidden is the fraction of the images that is masked by Options.Ignore. It is measured both by area and by the
 	// amount of edge detail, and the larger value is used.
 	Hidden float64
 
@@ -214,7 +198,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	}
 	defer func() { _ = rt.Close() }()
 	backbones := map[graph.Grade]*graph.DINO{graph.Fine: dino, graph.Multiscale: dino}
-	isTimed := req.chooses() || !req.FloatOnly
+	isTimed := req.chooses() || !req.DryRun
 	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
 		e := graph.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
@@ -240,7 +224,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	// Without an int8 graph, a node runs the slower float graph, so the budget must allow for that one.
-	if m.Int8Graph == nil && !req.FloatOnly && m.Choice.PartTime > 0 {
+	if m.Int8Graph == nil && !req.DryRun && m.Choice.PartTime > 0 {
 		took, err := timeOf(m, false)
 		if err != nil {
 			return nil, err
@@ -293,7 +277,7 @@ func (m *Model) train(
 	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
 		return err
 	}
-	if err := m.fit(ctx, t, req.FloatOnly, step); err != nil {
+	if err := m.fit(ctx, t, req.DryRun, step); err != nil {
 		return err
 	}
 	step()

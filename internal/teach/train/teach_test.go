@@ -63,7 +63,7 @@ func train(t *testing.T, inputImages []GoodImage) *Model {
 	m, err := Train(
 		t.Context(),
 		Config{},
-		Request{Good: readable(inputImages), Side: 256},
+		Request{Options: Options{Side: 256}, Good: readable(inputImages)},
 		slog.New(slog.DiscardHandler),
 	)
 	if err != nil {
@@ -105,7 +105,7 @@ func TestManyFalseCallsDoNotMakeOutliersOfTheOrdinaryImages(t *testing.T) {
 		im.Added = true
 		good = append(good, im)
 	}
-	for _, p := range must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true})).Images {
+	for _, p := range must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: readable(good)})).Images {
 		if p.Excluded {
 			t.Errorf("%s is excluded", p.Name)
 		}

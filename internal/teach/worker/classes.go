@@ -27,9 +27,8 @@ type Sorted struct {
 func (t *TrainTask) trainClassifier(ctx context.Context, cfg train.Config, images Source) (out Trained, _ error) {
 	req := train.SortRequest{
 		Classes:     t.Classes,
-		Grade:       t.Grade,
+		Options:     t.Options,
 		Backbone:    t.Backbone,
-		Side:        t.Side,
 		RunsPerPart: train.RunsPerPart(t.For) + t.ExtraRuns,
 		Progress:    func(done, total int) { t.OnProgress(Progress{Done: done, Total: total}) },
 	}

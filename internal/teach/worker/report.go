@@ -74,18 +74,16 @@ func (p placement) marks(boxes []inspection.Box) []inspection.Box {
 	return boxesInCrop(boxes, p.pose, p.area)
 }
 
-// completeRequest adds the settings for a model's first version to req, which already contains the images.
+// completeRequest adds the recipe's settings and the marked defects to req, which already contains the images.
 func (t *TrainTask) completeRequest(req train.Request, set trainingSet) train.Request {
-	req.CycleTime = t.CycleTime
-	req.ReviewShare = t.ReviewShare
 	if t.For != nil {
 		req = req.ForRecipe(t.For, t.Model)
 		req.RunsPerPart += t.ExtraRuns
 	}
 	req.Defects = t.markedDefects(req.Defects, set)
-	// ScreenOnly only looks for problems in the images, so skip the slow steps. The grade standard is the faster
+	// A dry run only looks for problems in the images, so skip the slow steps. The grade standard is the faster
 	// one. Assigning all bad images to one part leaves too few bad parts to train a defect head.
-	if t.ScreenOnly {
+	if t.DryRun {
 		req.Grade = graph.Standard
 		for i := range req.Defects {
 			req.Defects[i].Part = "bad"
@@ -96,7 +94,7 @@ func (t *TrainTask) completeRequest(req train.Request, set trainingSet) train.Re
 }
 
 // markedDefects filters the crops of bad parts, keeping those that are known to show a defect. The other crops could be
-// good or bad, so they are not used for training. If t.ScreenOnly is set and nobody has marked a part's defect, all its
+// good or bad, so they are not used for training. If t.DryRun is set and nobody has marked a part's defect, all its
 // crops are kept, so that the model can suggest where the defect is.
 func (t *TrainTask) markedDefects(all []train.DefectImage, set trainingSet) (marked []train.DefectImage) {
 	crops := map[inspection.ResultID]int{}
@@ -118,7 +116,7 @@ func (t *TrainTask) markedDefects(all []train.DefectImage, set trainingSet) (mar
 		switch {
 		case len(boxes) > 0 && len(d.Boxes) == 0:
 			set.skipped[d.Name] = "no box has its centre in the inspected region: draw one there if it is bad"
-		case len(boxes) == 0 && crops[e.ID] > 1 && !t.ScreenOnly:
+		case len(boxes) == 0 && crops[e.ID] > 1 && !t.DryRun:
 			set.skipped[d.Name] = "the tool has several regions: draw a box in each one that is bad"
 		default:
 			marked = append(marked, d)
@@ -127,8 +125,8 @@ func (t *TrainTask) markedDefects(all []train.DefectImage, set trainingSet) (mar
 	return marked
 }
 
-// describe adds to `out` what is needed for a model's first version: a report for the user, and the image limits
-// and template for a new recipe.
+// describe adds to `out` the report for the user, and the image limits and the template that a new product's recipe
+// needs.
 func (t *TrainTask) describe(
 	cfg train.Config, m *train.Model, req train.Request, set trainingSet, out *Trained,
 ) (err error) {
@@ -143,7 +141,7 @@ func (t *TrainTask) describe(
 	}
 	out.Limits = m.Limits()
 	out.Hidden = m.Hidden
-	if t.For == nil && !t.ScreenOnly {
+	if t.For == nil && !t.DryRun {
 		out.Alignment, err = out.Alignment.WithReference(cfg, m, req.Good)
 	}
 	return err
@@ -193,7 +191,7 @@ func (t *TrainTask) report(m *train.Model, set trainingSet) (images []ScreenedIm
 			Name:        d.Name,
 			Learned:     true,
 			Guess:       t.placements[d.Name].toFrame(d.Guess),
-			SmallDefect: d.TooSmall() && !t.ScreenOnly,
+			SmallDefect: d.TooSmall() && !t.DryRun,
 		}
 	}
 	for _, heldOut := range m.Validation.Scores {
@@ -236,8 +234,8 @@ func (t *TrainTask) markMisjudged(images []ScreenedImage) int {
 		if im.Defective {
 			wrong = !found[t.Parts[im.Name]]
 		}
-		// With ScreenOnly, the scores do not come from the final model, so no image is marked as misjudged.
-		images[i].Misjudged = im.Learned && wrong && !t.ScreenOnly
+		// In a dry run, the scores do not come from the final model, so no image is marked as misjudged.
+		images[i].Misjudged = im.Learned && wrong && !t.DryRun
 	}
 	return len(selected)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/parallel"
@@ -18,13 +17,11 @@ import (
 
 // TrainTask is a request to train a model version.
 type TrainTask struct {
-	Ignore []inspection.Box // Ignore lists the image areas that the model does not see.
-	New    []Example
+	train.Options
+	New []Example
 	// Parts says which physical part each image shows, so that cross-validation keeps a part's images together. The key
 	// is Frame.Key.
-	Parts map[string]string
-	// Grade selects the kind of model, such as "standard" or "fine". If it is empty, train.Train chooses one.
-	Grade    graph.Grade
+	Parts    map[string]string
 	Backbone []byte // Backbone is the pretrained network for a grade that needs one.
 
 	Recipes map[string]*inspection.Recipe // the recipes that define how frames are cropped, by name
@@ -33,21 +30,9 @@ type TrainTask struct {
 	ForChooser  []Frame
 
 	Model string // the model's name
-	Side  int    // Side is the side length of the model's input, in pixels. 0 selects a default.
-	// Colour says whether the model compares colours.
-	Colour models.ColourUse
 	// Unbinned is as in train.Request.
-	Unbinned bool
-	// CycleTime is the time from one part to the next. It limits how slow the model may be.
-	CycleTime time.Duration
-	// ReviewShare is the fraction of good parts that may be sent to review. 0 selects a default.
-	ReviewShare float64
-	OnProgress  func(Progress) // may be nil
-	ScreenOnly  bool           // only check the images, and return no model files
-	// Outlined is true if Ignore hides only the background outside an outline that the user drew. The parts may
-	// still lie at any angle inside that outline.
-	Outlined bool
-	Align    train.AlignOptions // Align says how a new product's parts are located.
+	Unbinned   bool
+	OnProgress func(Progress) // may be nil
 	// For is the recipe that will use the model. It must also be listed in Recipes. If For is nil, the worker decides
 	// by itself how to locate and crop the parts.
 	For *inspection.Recipe
@@ -124,19 +109,6 @@ type Trained struct {
 	Sorted    Sorted // Sorted is set for a classifier, together with Report.Choice.
 }
 
-// request returns the training settings.
-func (t *TrainTask) request() train.Request {
-	return train.Request{
-		Ignore:    t.Ignore,
-		Grade:     t.Grade,
-		Backbone:  t.Backbone,
-		Side:      t.Side,
-		Colour:    t.Colour,
-		Unbinned:  t.Unbinned,
-		FloatOnly: t.ScreenOnly,
-	}
-}
-
 // trainingSet contains the worker's bookkeeping for the images of a train.Request.
 type trainingSet struct {
 	origins map[string]models.TrainingImage
@@ -202,7 +174,7 @@ func (t *TrainTask) addImages(ctx context.Context, cfg train.Config, req *train.
 }
 
 func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, choose Chooser) (out Trained, err error) {
-	req := t.request()
+	req := train.Request{Options: t.Options, Backbone: t.Backbone, Unbinned: t.Unbinned}
 	t.placements = map[string]placement{}
 	t.cuts = &cutState{cache: cfg.Cache, cutters: map[string]*train.Cutter{}}
 	defer t.cuts.close()
@@ -238,10 +210,11 @@ func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, ch
 	if len(m.Frames) == 1 {
 		training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 	}
-	if !t.ScreenOnly {
+	if !t.DryRun {
 		if out.Files, out.Training, err = m.Version(ctx, cfg, training, set.origins); err != nil {
 			return out, fmt.Errorf("write the version: %w", err)
 		}
+		out.Training.Side = t.Side
 	}
 	return out, nil
 }
@@ -249,11 +222,13 @@ func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, ch
 // proposeAlignment decides whether a new product's parts should be located and cropped before inspection. Cropping is
 // ruled out if the user has marked areas to ignore, because those areas have fixed positions in the frame.
 func (t *TrainTask) proposeAlignment(ctx context.Context, req train.Request, images int) (train.Alignment, error) {
-	if t.For != nil || len(req.Ignore) > 0 && !t.Outlined {
+	// An outline hides only the background, so the parts may still lie at any angle inside it.
+	isOutlined := len(t.Outline) > 0
+	if t.For != nil || len(req.Ignore) > 0 && !isOutlined {
 		return train.Alignment{}, nil
 	}
 	a, err := train.ProposeAlignment(ctx, req.Good, images, t.Align)
-	if a.Locates() && t.Outlined {
+	if a.Locates() && isOutlined {
 		return a.Whole(), err
 	}
 	return a, err

@@ -151,7 +151,7 @@ func TestClassKeepsItsNumberAndItsImages(t *testing.T) {
 	wantError(t, l.releaseCaps(strings.Replace(capsRecipe, "number: 2", "number: 7", 1), 1), "keep the number 2")
 	_, err := assayv1.NewCollectionServiceClient(l.Conn()).TeachCollection(t.Context(),
 		&assayv1.TeachCollectionRequest{Recipe: "caps", By: "eve", Decisions: true})
-	wantError(t, err, "decision names no class")
+	wantError(t, err, "only after an engineer has confirmed it")
 
 	withGreen := strings.Replace(capsRecipe, "sort: [{name: red", "sort: [{name: green, number: 3}, {name: ruby", 1)
 	l.addCaps(withGreen, 3, 0)
