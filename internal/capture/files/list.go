@@ -30,6 +30,9 @@ type SkippedFile struct{ Name, Reason string }
 // IsAMask is the SkippedFile.Reason for a ground-truth mask, an image that only marks where defects are.
 const IsAMask = "a mask, not an image of a part"
 
+// NotAnImage is the SkippedFile.Reason for a file of another kind, such as a text file.
+const NotAnImage = "not an image"
+
 const hidden = "hidden by a name that starts with a dot"
 
 // List finds the images in dir, following symbolic links. If `recursive` is false, the images in sub-folders are listed
@@ -94,7 +97,7 @@ func (l *lister) addFolder(folder string, parents []fs.FileInfo, inMasks bool) e
 				return err
 			}
 		case !isImageFile(file, mode):
-			l.Skipped = append(l.Skipped, SkippedFile{name, "not an image"})
+			l.Skipped = append(l.Skipped, SkippedFile{name, NotAnImage})
 		case inMasks:
 			l.Masks = append(l.Masks, name)
 		default:

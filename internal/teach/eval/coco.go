@@ -83,7 +83,7 @@ func ReadCOCO(name string) (Set, error) {
 		return Set{}, fmt.Errorf("open the set: %w", err)
 	}
 	defer f.Close()
-	set, err := parseCOCO(f)
+	set, err := ParseCOCO(f)
 	if err != nil {
 		return Set{}, fmt.Errorf("read the set %s: %w", name, err)
 	}
@@ -94,7 +94,8 @@ func ReadCOCO(name string) (Set, error) {
 	return set, nil
 }
 
-func parseCOCO(r io.Reader) (Set, error) {
+// ParseCOCO is like ReadCOCO, but does not look for the images. Image.File is the file_name as it is written.
+func ParseCOCO(r io.Reader) (Set, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {
 		return Set{}, err
@@ -160,7 +161,6 @@ func (file cocoFile) addImages(set *Set) (map[cocoID]int, error) {
 
 // addTruths adds the annotated boxes to set. It skips empty boxes, which no detection could match.
 func (file cocoFile) addTruths(set *Set, categories map[cocoID]string, images map[cocoID]int) error {
-	var empty []string
 	for i, a := range file.Annotations {
 		image, ok := images[a.Image]
 		if !ok {
@@ -175,7 +175,7 @@ func (file cocoFile) addTruths(set *Set, categories map[cocoID]string, images ma
 		}
 		box := a.box()
 		if !(box.W() > 0 && box.H() > 0) {
-			empty = append(empty, fmt.Sprintf("annotations[%d] (%s in %s)", i, class, set.Images[image].File))
+			set.Empty = append(set.Empty, fmt.Sprintf("annotations[%d] (%s in %s)", i, class, set.Images[image].File))
 			continue
 		}
 		set.Truths = append(set.Truths, Truth{
@@ -185,11 +185,11 @@ func (file cocoFile) addTruths(set *Set, categories map[cocoID]string, images ma
 			Crowd: bool(a.Crowd),
 		})
 	}
-	if len(empty) > 0 {
+	if len(set.Empty) > 0 {
 		set.Notes = append(
 			set.Notes,
 			fmt.Sprintf("%d of %d annotations have no box with an area and are left out: %s",
-				len(empty), len(file.Annotations), listFirst(empty)),
+				len(set.Empty), len(file.Annotations), listFirst(set.Empty)),
 		)
 	}
 	return nil

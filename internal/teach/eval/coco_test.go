@@ -15,7 +15,7 @@ const goodCOCO = `{"images":[{"id":7,"file_name":"x/a.png","width":3,"height":4,
 	"annotations":[{"image_id":7,"category_id":2,"bbox":[1,2,3,4],"iscrowd":1}]}`
 
 func TestParseCOCO(t *testing.T) {
-	set, err := parseCOCO(strings.NewReader(goodCOCO))
+	set, err := ParseCOCO(strings.NewReader(goodCOCO))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestParseCOCO(t *testing.T) {
 		{`{"images"`, `images`, "COCO"},
 		{`"iscrowd":1`, `"iscrowd":"some"`, "iscrowd"},
 	} {
-		_, err := parseCOCO(strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)))
+		_, err := ParseCOCO(strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want one that says %q", c.new, err, c.want)
 		}
@@ -49,7 +49,7 @@ func TestParseCOCO(t *testing.T) {
 
 // Labelling tools write several variants of COCO, which must all parse to the same ground truth.
 func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
-	want, err := parseCOCO(strings.NewReader(goodCOCO))
+	want, err := ParseCOCO(strings.NewReader(goodCOCO))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 		"an outline alone":               {`"bbox":[1,2,3,4]`, `"bbox":[],"segmentation":[[1,2,4,2,4,6],[2,3,2,4]]`},
 		"no box named at all":            {`"bbox":[1,2,3,4]`, `"segmentation":[[1,2,4,2,4,6]]`},
 	} {
-		got, err := parseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
+		got, err := ParseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
 		if err != nil || !reflect.DeepEqual(got.Images, want.Images) || !slices.Equal(got.Truths, want.Truths) ||
 			!slices.Equal(got.Classes, want.Classes) || len(got.Notes) != 0 {
 			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
@@ -87,7 +87,7 @@ func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 		"a box without height": {`[1,2,3,4]`, `[1,2,3,0]`},
 		"run lengths alone":    {`"bbox":[1,2,3,4]`, `"segmentation":{"counts":[1,2],"size":[4,3]}`},
 	} {
-		got, err := parseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
+		got, err := ParseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
 		if err != nil || len(got.Truths) != 0 || len(got.Notes) != 1 ||
 			!strings.Contains(got.Notes[0], "annotations[0] (scratch in x/a.png)") {
 			t.Errorf("%s: got %+v, %v; want no truth, and a note that names it", name, got, err)

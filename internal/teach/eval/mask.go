@@ -16,6 +16,11 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mask of the set: %w", err)
 	}
+	return DecodeMask(file, data, width, height)
+}
+
+// DecodeMask is like ReadMask, but takes the content of the file.
+func DecodeMask(file string, data []byte, width, height int) ([]bool, error) {
 	p, lossy, err := imagefile.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("mask %s: %w", file, err)

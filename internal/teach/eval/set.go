@@ -31,6 +31,8 @@ type Set struct {
 	Classes []string
 	// Truths lists the annotated objects of a Detect set. Each Truth.Image is an index into Images.
 	Truths []Truth
+	// Empty names the annotations of a Detect set that are left out, because their boxes have no area.
+	Empty  []string
 	Normal string   // Normal names the folder of defect-free images in an Anomaly set.
 	Notes  []string // warnings about skipped or reinterpreted entries
 	// Skipped lists the files of a folder that are used neither as images nor as masks.
