@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
 )
 
 // frameTask is the Task that runs a model on one frame. It also stores the results.
@@ -260,6 +261,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		Candidates:      s.answer.Candidates,
 		AnomalyLabels:   anomalyLabels(&s.in.model.source.Manifest),
 		CrossClassIoU:   s.in.model.agnosticIoU,
+		Classifies:      s.in.model.source.Manifest.Task == models.TaskClassify,
 		TruncationScore: s.answer.TruncatedAt,
 		Lighting:        s.lighting,
 		Distributions:   s.distributions,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"image"
+	"math"
 	"slices"
 	"sync"
 
@@ -25,7 +26,8 @@ type objectSet struct {
 type objectCrop struct {
 	set   *objectSet
 	index int
-	pose  inspection.Pose // pose maps regionTask.area to the frame.
+	rule  *inspection.ObjectRule // rule is the region's rule, with any room that the model's own cropping needs.
+	pose  inspection.Pose        // pose maps regionTask.area to the frame.
 }
 
 // runObjects checks the objects that the frame's finders have found. The crops of all objects are planned like regions,
@@ -65,27 +67,53 @@ func (f *toolFrame) finderOutputs() map[string]inspection.Observation {
 // planObjects creates and returns the tasks for a set's objects. The rule's limit bounds the work and the memory that a
 // frame can take.
 func (f *toolFrame) planObjects(set *objectSet) (tasks []*regionTask) {
-	rule := set.region.Each
 	set.tasks = make([]*regionTask, len(set.objects))
-	if inspection.CountObjects(set.objects) > rule.Max {
+	if inspection.CountObjects(set.objects) > set.region.Each.Max {
 		return nil
 	}
+	model := f.in.tools[set.region.Tool]
+	frame := inspection.Size{Width: f.facts.Width, Height: f.facts.Height}
 	for i, o := range set.objects {
 		if o.AtBorder {
 			continue
 		}
-		area, pose := rule.CropOf(o, inspection.Size{Width: f.facts.Width, Height: f.facts.Height})
+		rule := withRoomForRim(set.region.Each, o, frame, &model.source.Manifest)
+		area, pose := rule.CropOf(o, frame)
 		window := locate.ObjectWindow(area, pose).Intersect(image.Rect(0, 0, f.facts.Width, f.facts.Height))
 		set.tasks[i] = &regionTask{
 			region: set.region,
 			area:   area,
-			model:  f.in.tools[set.region.Tool],
-			object: &objectCrop{set: set, index: i, pose: pose},
+			model:  model,
+			object: &objectCrop{set: set, index: i, rule: rule, pose: pose},
 			beyond: []image.Rectangle{window},
 		}
 		tasks = append(tasks, set.tasks[i])
 	}
 	return tasks
+}
+
+// withRoomForRim returns a rule whose crop of object o is so large that the object lies within what the model inspects.
+// That is the given rule, unless the model's graph cuts a rim off its input.
+func withRoomForRim(
+	rule *inspection.ObjectRule, o inspection.Object, frame inspection.Size, m *models.Manifest,
+) *inspection.ObjectRule {
+	across, down := inspectedShare(m)
+	if across == 1 && down == 1 {
+		return rule
+	}
+	area, _ := rule.CropOf(o, frame)
+	wider := *rule
+	wider.Size.Width = int(math.Ceil(float64(area.Dx()) / across))
+	wider.Size.Height = int(math.Ceil(float64(area.Dy()) / down))
+	return &wider
+}
+
+// inspectedShare returns the shares of the width and of the height of a model's input that its graph inspects around
+// the input's centre.
+func inspectedShare(m *models.Manifest) (across, down float64) {
+	area := m.MapArea()
+	w, h := float64(m.Inputs[0].Width), float64(m.Inputs[0].Height)
+	return 1 - 2*max(area.X1, w-area.X2)/w, 1 - 2*max(area.Y1, h-area.Y2)/h
 }
 
 // observation returns the set's objects with their models' outputs, for the recipe to judge.
@@ -178,6 +206,11 @@ func checkObjectModels(r *inspection.Recipe, sources []*models.Model) (errs []er
 				break
 			}
 		}
+		const leastShare = 0.25
+		if across, down := inspectedShare(&check.Manifest); min(across, down) < leastShare {
+			fail("model %s inspects too little of its input to see a whole object: export it without its crop",
+				check.Ref.Label())
+		}
 		at := slices.Index(r.Models(), r.Tools[r.FinderOf(g).Tool].Model)
 		if at < 0 {
 			continue
@@ -185,6 +218,10 @@ func checkObjectModels(r *inspection.Recipe, sources []*models.Model) (errs []er
 		finder := sources[at]
 		if finder.Manifest.Task == models.TaskClassify {
 			fail("model %s is a classifier, and finds no objects: name a detector", finder.Ref.Label())
+		}
+		if m := &finder.Manifest; g.Each.Upright && !m.Output.Rotated && m.Task != models.TaskSegment {
+			fail("each.upright: model %s gives neither rotated boxes nor masks, so its objects have no angle: "+
+				"remove the key", finder.Ref.Label())
 		}
 		for _, class := range g.Each.Classes {
 			if !slices.Contains(finder.Manifest.Labels, class) {

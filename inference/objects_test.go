@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -235,5 +236,65 @@ tools:
 		inspection.ErrReduced,
 	) {
 		t.Errorf("a larger crop: got %v, want ErrReduced", err)
+	}
+}
+
+// The fake model reports each white spot in its input, so it shows which part of an object reaches the model.
+func TestACentreCropHidesNoEndOfAnObject(t *testing.T) {
+	e := objectsEngine(t, &spotRuntime{})
+	job, err := prepareTools(t, e, strings.Replace(looseParts, ", size_px: 32", "", 1))
+	mustSucceed(t, err)
+	for _, l := range e.loaded { // A manifest may ask for a crop only if its model is a classifier.
+		l.specs[0].Resize = imaging.Crop
+	}
+	job.Frame.Image = beltWith([]image.Rectangle{image.Rect(100, 60, 132, 66)}, image.Pt(102, 62))
+	j, err := e.Inspect(t.Context(), job)
+	if err != nil || j.Verdict != inspection.Fail {
+		t.Errorf("got %v (%s), %v; want FAIL for the spot at the end of a long object", j.Verdict, j.Detail, err)
+	}
+}
+
+func TestAModelThatCropsItsInput(t *testing.T) {
+	m := &models.Model{Manifest: models.Manifest{Inputs: []models.Input{{Width: 100, Height: 100}}}}
+	m.Manifest.Output.MapArea = []float64{10, 10, 90, 90}
+	object := inspection.Object{Box: inspection.Box{X1: 100, Y1: 100, X2: 180, Y2: 140}}
+	frame := inspection.Size{Width: 400, Height: 400}
+	area, _ := withRoomForRim(&inspection.ObjectRule{}, object, frame, &m.Manifest).CropOf(object, frame)
+	if want := image.Rect(90, 95, 190, 145); area != want {
+		t.Errorf("got the crop %v, want %v, whose middle 80 %% are the object", area, want)
+	}
+
+	r := &inspection.Recipe{Regions: []inspection.Region{{Name: "label", Tool: "t", Polygon: object.Box.Polygon()}}}
+	want := func(text string) {
+		t.Helper()
+		if got := RegionWarnings(
+			r,
+			"t",
+			m,
+		); (len(got) == 0) != (text == "") ||
+			!strings.Contains(fmt.Sprint(got), text) {
+			t.Errorf("got the warnings %v, want %q", got, text)
+		}
+	}
+	want("middle 64 % of region label")
+	m.Manifest.Output.MapArea = nil
+	want("")
+	m.Manifest.Inputs[0].Resize = models.Crop
+	want("middle 50 % of region label")
+}
+
+func TestUprightNeedsADetectorThatGivesAngles(t *testing.T) {
+	_, err := prepareTools(t, objectsEngine(t, &spotRuntime{}), `name: r
+budget: 1s
+image: {size: any}
+regions:
+  - {name: belt, tool: find, box: [32, 32, 64, 64]}
+  - {name: part, tool: check, each: {of: belt, max: 6, upright: true}}
+tools:
+  find: {model: spots, classes: {spot: {ignore: true}}}
+  check: {model: spots, classes: {spot: {reject_at: 0.95}}}
+`)
+	if err == nil || !strings.Contains(err.Error(), "neither rotated boxes nor masks") {
+		t.Errorf("got %v, want that plain boxes have no angle", err)
 	}
 }

@@ -189,7 +189,7 @@ func (c *regionCrop) cut() (err error) {
 	f := t.frame
 	switch locator := f.reference.locator; {
 	case t.object != nil:
-		err = locate.CutObject(c.worker.crop, f.pixels, t.region.Each, t.object.set.objects, t.object.index)
+		err = locate.CutObject(c.worker.crop, f.pixels, t.object.rule, t.object.set.objects, t.object.index)
 	case t.model == nil || locator == nil:
 		err = f.reference.cut(c.worker.crop, f.pixels, f.pose, t.area)
 	case !t.isPainted():
@@ -250,6 +250,9 @@ func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 		return fmt.Errorf("%w: it reaches beyond the frame's template: draw it inside", inspection.ErrNotLocated)
 	}
 	for i, spec := range t.model.specs {
+		if t.object != nil && spec.Resize == imaging.Crop { // A centre crop would hide both ends of a long object.
+			spec.Resize = imaging.Stretch
+		}
 		crop, err := th.crop.For(spec, th.converted)
 		if err != nil {
 			return err
@@ -292,6 +295,8 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 	o.Sorted = t.answer.Sorted
 	o.AnomalyLabels = anomalyLabels(&t.model.source.Manifest)
 	o.CrossClassIoU = t.model.agnosticIoU
+	o.Classifies = t.model.source.Manifest.Task == models.TaskClassify
+	o.InputPixel = inspection.Point{X: 1 / t.place.ScaleX, Y: 1 / t.place.ScaleY}
 	o.TruncationScore = t.answer.TruncatedAt
 	o.Lighting = t.lighting
 	err = t.view().observationToFrame(o, t.frame.in.recipe.ReportAt)

@@ -160,7 +160,7 @@ func (r *Recipe) JudgeChallengePart(
 		}
 		seen = seen || region.applies(f.Frame.View)
 		for _, d := range calls {
-			if region.containsDefect(f.Frame.View, d, &j) && m.isMadeFor(d) {
+			if region.containsDefect(f.Frame.View, d, &j) && r.proves(m, d, &j) {
 				proof = cmp.Or(proof, m.describeProof(d, &j))
 			}
 			called = cmp.Or(called, describeCall(d))
@@ -179,10 +179,23 @@ func (r *Recipe) JudgeChallengePart(
 	case !seen:
 		return ChallengeUnproven, fmt.Sprintf("view %s, which has region %s, is missing", region.View, m.Region)
 	}
-	return m.explainMiss(frames, verdict, called)
+	return m.explainMiss(frames, verdict, called, region.Each.limitedMeasures())
 }
 
-func (m ChallengePart) isMadeFor(d Defect) bool { return m.Value == "" || m.Value == d.ValueName() }
+// proves reports whether defect d, which lies in the right region, shows that the check for which the bad part m was
+// made still works. An auxiliary check proves no model, so it counts only if m names the check's value, or a region that
+// has no model or is a finder.
+func (r *Recipe) proves(m ChallengePart, d Defect, j *Judgement) bool {
+	if m.Value != "" {
+		return m.Value == d.ValueName()
+	}
+	known := KnownDefect{
+		Class: d.Class,
+	} // A challenge part that names a code's region was made for a fault of the code.
+	isForOtherCheck := m.Region != "" && (r.Tools[d.Tool].Model.Name == "" || r.Finds(d.Tool))
+	provesModel := !j.IsAuxiliary(d) && !r.Finds(d.Tool)
+	return known.IsFoundBy(j, d) && (provesModel || isForOtherCheck || d.Tool == "")
+}
 
 // describeProof describes d, the defect that was found on the bad challenge part m. If any of several measurements
 // could have failed the part, it also advises the user to name the intended one in the recipe.
@@ -195,9 +208,14 @@ func (m ChallengePart) describeProof(d Defect, j *Judgement) string {
 }
 
 // explainMiss returns the outcome, with an explanation, of a challenge in which the station missed m's known defect.
-// `called` describes the first defect that the station found instead.
-func (m ChallengePart) explainMiss(frames []Result, verdict Verdict, called string) (ChallengeEventKind, string) {
-	var names []string
+// `called` describes the first defect that the station found instead. `names` lists the values with limits that a
+// judgement records only if they fail.
+func (m ChallengePart) explainMiss(
+	frames []Result,
+	verdict Verdict,
+	called string,
+	names []string,
+) (ChallengeEventKind, string) {
 	for _, f := range frames {
 		names = append(names, new(f.Primary()).limitedValues(m.Region)...)
 	}
@@ -208,8 +226,12 @@ func (m ChallengePart) explainMiss(frames []Result, verdict Verdict, called stri
 		return ChallengeWrong, fmt.Sprintf("the bad challenge part got %s, but no model called a defect: %s",
 			verdict, called)
 	case m.Value == "":
-		return ChallengeWrong, fmt.Sprintf("the bad challenge part got %s, but nothing was called in region %s: %s",
-			verdict, m.Region, called)
+		return ChallengeWrong, fmt.Sprintf(
+			"the bad challenge part got %s, but nothing was called in region %s by its own check: %s",
+			verdict,
+			m.Region,
+			called,
+		)
 	// No measurement has the configured name. That is probably a typo in the recipe, so do not fail the challenge.
 	case !slices.Contains(names, m.Value):
 		return ChallengeUnproven, fmt.Sprintf("region %s gave no value %q with limits, but %q: "+

@@ -42,6 +42,7 @@ import (
 //	a tool cannot judge its region                       UNDETERMINED  IMAGE_LIMITS
 //	too many objects, or none in a black or white image  UNDETERMINED  IMAGE_LIMITS
 //	an object reaches the border, and is not ignored     REVIEW        DEFECT
+//	an object is outside its ranges, or has two classes  REVIEW        DEFECT
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class

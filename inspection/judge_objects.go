@@ -74,6 +74,10 @@ func (c *evaluation) evaluateObject(o Object, seen Observation) (counted []Defec
 		one.refuse(ReasonModelOutput, "tool %s did not finish", c.region.Tool)
 	default:
 		counted = one.evaluateOutput(seen, Identity{}, true)
+		one.checkRanges(o)
+		if o.OtherClass != "" {
+			one.callAmbiguous(o.Box, o.Class, o.OtherClass)
+		}
 	}
 	c.objects = append(c.objects, one.objectResult(o, seen))
 	c.called = append(c.called, one.called...)
@@ -100,8 +104,12 @@ func (c *evaluation) objectResult(o Object, seen Observation) ObjectResult {
 	if scores := slices.Concat(seen.Distributions...); out.Class == "" && len(scores) > 0 {
 		out.Class = slices.MaxFunc(scores, func(a, b Candidate) int { return cmp.Compare(a.Score, b.Score) }).Class
 	}
-	if out.Class == "" && len(c.called) > 0 && !o.AtBorder {
-		out.Class = c.called[0].Class
+	if at := slices.IndexFunc(
+		c.called,
+		func(d Defect) bool { return !d.isByObjectRule() },
+	); out.Class == "" &&
+		at >= 0 {
+		out.Class = c.called[at].Class
 	}
 	out.Class = cmp.Or(out.Class, o.Class)
 	return out

@@ -282,9 +282,10 @@ func (c *evaluation) checkExpected(o Observation) {
 		}
 	}
 	slices.Sort(classes)
+	objects := c.expectedObjects(o, classes)
 	for _, class := range classes {
 		rule := c.tool.Classes[class]
-		found := c.count(class, rule)
+		found := c.count(objects, class, rule)
 		if o.AnomalyLabels != nil && !slices.Contains(o.AnomalyLabels, class) {
 			found = c.countGoodAppearance(o, rule)
 		}
@@ -302,16 +303,55 @@ func (c *evaluation) checkExpected(o Observation) {
 	}
 }
 
+// expectedObjects returns the objects of the given classes, each with one box, and reports those whose class is
+// ambiguous. It leaves that report to the check of each object if there is one.
+func (c *evaluation) expectedObjects(output Observation, classes []string) (objects []singleObject) {
+	if len(classes) == 0 {
+		return nil
+	}
+	presentAt := 1.0
+	for _, class := range classes {
+		presentAt = min(presentAt, c.tool.Classes[class].PresentAt)
+	}
+	isExpected := func(d Defect) bool { return slices.Contains(classes, d.Class) }
+	present := slices.DeleteFunc(slices.Clone(c.kept), func(d Defect) bool {
+		rule, _ := c.tool.Rule(d.Class)
+		if !isExpected(d) {
+			rule.PresentAt = presentAt
+		}
+		return !rule.Ignore || !reaches(d.Score, rule.PresentAt) || !c.containsCentre(d) || !c.largeEnough(rule, d)
+	})
+	// The answers of a classifier all have the same box, and its classes do not exclude each other in every model.
+	if output.Classifies {
+		for _, d := range present {
+			objects = append(objects, singleObject{Defect: d})
+		}
+		return objects
+	}
+	objects = singleObjects(present, isExpected)
+	for _, o := range objects {
+		checks := func(g Region) bool {
+			return g.Each != nil && c.region != nil && g.Each.Of == c.region.Name && g.Each.HandsOn(o.Class)
+		}
+		if o.otherClass != "" && c.admits(o.Defect, c.tool.Classes[o.Class]) &&
+			!slices.ContainsFunc(c.recipe.Regions, checks) {
+			c.callAmbiguous(o.Box, o.Class, o.otherClass)
+		}
+	}
+	return objects
+}
+
 // count returns the number of objects of a class, for comparison with rule.Expect. It normally leaves out objects in
 // excluded areas. If the total with those objects exceeds Expect.Max, it returns that total, so that an excluded area
 // cannot hide a surplus.
-func (c *evaluation) count(class string, rule ClassRule) int {
+func (c *evaluation) count(objects []singleObject, class string, rule ClassRule) int {
 	var all, admitted int
-	for _, d := range c.kept {
-		if d.Class != class || !reaches(d.Score, rule.PresentAt) || !c.containsCentre(d) {
+	for _, o := range objects {
+		d := o.Defect
+		if d.Class != class {
 			continue
 		}
-		if c.largeEnough(rule, d) && c.assignIncluded(&d) {
+		if c.assignIncluded(&d) {
 			all++
 		}
 		if c.admits(d, rule) {

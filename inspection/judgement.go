@@ -278,6 +278,11 @@ type Observation struct {
 	// CrossClassIoU removes duplicate detections. If two detections of different classes have an intersection over
 	// union above this value, only one is kept. The recipe's rules for each class are applied first. Zero keeps both.
 	CrossClassIoU float64
+	// Classifies is true if the model is a classifier, whose candidates all have the box of the whole input.
+	Classifies bool
+	// InputPixel is the width and the height of one pixel of the model's input, in pixels of the frame. It is set for a
+	// region's model.
+	InputPixel Point
 	// TruncationScore is set if the model's list of detections was cut off. Detections up to this score may be missing.
 	// It is 0 if the list is complete.
 	TruncationScore float64

@@ -16,6 +16,10 @@ const MaxObjects = 256
 // checked. It gives REVIEW.
 const ClassObjectAtBorder = "object_at_border"
 
+// ClassAmbiguousObject is the defect class for an object to which a detector has given boxes of different classes. It
+// gives REVIEW.
+const ClassAmbiguousObject = "ambiguous_object"
+
 // The names of the values that are recorded for a region with an ObjectRule. See also ObjectsOfClass.
 const (
 	ValueObjects        = "objects"         // the number of objects, without the ignored ones
@@ -54,12 +58,15 @@ type ObjectRule struct {
 	// IgnoreBorder has the sides at which a partly visible object is ignored, unless it is longer than MaxLengthPx.
 	IgnoreBorder Sides
 	MaxLengthPx  float64
+
+	// Ranges describes the good objects. It is empty if the size of an object is not checked.
+	Ranges []ObjectRanges
 }
 
 // Object is something that a finder has found. All coordinates are in pixels of the frame.
 type Object struct {
 	Box Box
-	// Outline is the object's outer boundary, which may be concave. It is nil if the finder gives only boxes.
+	// Outline is the object's outer boundary, which may be concave. It is nil if the finder gives only upright boxes.
 	Outline []Point
 	// Angle is how far the object is turned from upright, in degrees, clockwise on the screen. It is 0 if the object
 	// has no long axis.
@@ -67,12 +74,20 @@ type Object struct {
 	// Class and Score are a detector's answer. An object from a count has no class, and the score 1.
 	Class string
 	Score float64
+	// OtherClass is a second class that the detector has given to the same object. It is usually empty.
+	OtherClass string
+	// GreyLevel is the object's median grey level, from 1 to 255, in the light for which the finder was set up. It is 0
+	// if the finder does not measure it.
+	GreyLevel float64
 	// Touches is true if the finder has separated the object from a neighbour that it touches.
 	Touches bool
 
 	// AtBorder is true if the object reaches the border of the image or of the finder's region. Ignored is true if the
 	// ObjectRule ignores the object for that reason. Recipe.ObjectsOf sets both fields.
 	AtBorder, Ignored bool
+	// MayBeCut is true if a detector's box ends just before a side at which objects are ignored. Such an object is
+	// checked, because the next frame may not show it whole either. Recipe.ObjectsOf sets this field too.
+	MayBeCut bool
 }
 
 // Finder is a Checker without a model that can hand objects on to a region with an ObjectRule.
@@ -84,7 +99,7 @@ type Finder interface {
 
 // ObjectResult is the result for one object of a region with an ObjectRule.
 type ObjectResult struct {
-	// Number counts the objects of the frame from 1, from the top down. Defect.Object refers to it. The same number in
+	// Number counts the objects of the frame from 1, row by row. Defect.Object refers to it. The same number in
 	// another frame is another object.
 	Number int `json:"number"`
 	Box    Box `json:"box"` // in frame pixels, without the margin
@@ -134,7 +149,7 @@ func (e *ObjectRule) cutsLike(other *ObjectRule) bool {
 	return e.Of == other.Of && e.MarginPx == other.MarginPx && e.Size == other.Size && e.Upright == other.Upright
 }
 
-// ObjectsOf returns the objects for which region g stands, from the top down. The region must have an ObjectRule, and o
+// ObjectsOf returns the objects for which region g stands, row by row. The region must have an ObjectRule, and o
 // must contain the frame's facts and the output of the finder. There may be more objects than ObjectRule.Max.
 func (r *Recipe) ObjectsOf(g Region, o Observation) (objects []Object) {
 	finder := r.FinderOf(g)
@@ -143,6 +158,10 @@ func (r *Recipe) ObjectsOf(g Region, o Observation) (objects []Object) {
 		return nil
 	}
 	tool := r.Tools[finder.Tool]
+	reach := Point{
+		X: max(borderReach, detectorReach*output.InputPixel.X),
+		Y: max(borderReach, detectorReach*output.InputPixel.Y),
+	}
 	if checker, finds := tool.Checker.(Finder); finds {
 		objects = slices.Clone(checker.Objects(output.Output))
 	} else {
@@ -152,62 +171,36 @@ func (r *Recipe) ObjectsOf(g Region, o Observation) (objects []Object) {
 	}
 	for i := range objects {
 		object := &objects[i]
-		sides := object.sidesReached(finder, o.Facts)
-		object.AtBorder = sides != 0
-		object.Ignored = object.AtBorder && sides&^g.Each.IgnoreBorder == 0 && object.Length() <= g.Each.MaxLengthPx
+		cut := object.sidesReached(finder, o.Facts, Point{X: borderReach, Y: borderReach})
+		near := cut | object.sidesReached(finder, o.Facts, reach)
+		onlyIgnoredSides := near&^g.Each.IgnoreBorder == 0
+		object.AtBorder = cut != 0 || !onlyIgnoredSides
+		object.Ignored = cut != 0 && onlyIgnoredSides && object.Extent() <= g.Each.MaxLengthPx
+		object.MayBeCut = near != 0 && !object.AtBorder
 	}
-	slices.SortStableFunc(objects, func(a, b Object) int {
-		return cmp.Or(cmp.Compare(a.Box.Y1, b.Box.Y1), cmp.Compare(a.Box.X1, b.Box.X1))
-	})
+	sortIntoRows(objects)
 	return objects
 }
 
-// detectedObjects returns the detections that a model hands on. These are all that reach report_at and lie where
-// defects count. It skips invalid detections, for which evaluateCandidate refuses the frame.
-func (c *evaluation) detectedObjects(rule *ObjectRule, output Observation) (objects []Object) {
-	var found []Defect
-	for _, k := range output.Candidates {
-		classRule, _ := c.tool.Rule(k.Class)
-		isValid := finite(k.Score, k.Box.W(), k.Box.H()) && k.Box.W() >= 0 && k.Box.H() >= 0
-		if d := c.newDefect(k); isValid && rule.HandsOn(k.Class) && reaches(k.Score, c.recipe.ReportAt) &&
-			c.admits(d, classRule) {
-			found = append(found, d)
+// sortIntoRows sorts objects in reading order. An object continues the row of the next higher object if the two share
+// half of their height, so that a row may be tilted. An object that lies below one of the row's objects starts a new row.
+func sortIntoRows(objects []Object) {
+	slices.SortStableFunc(objects, func(a, b Object) int { return cmp.Compare(a.Box.Y1+a.Box.Y2, b.Box.Y1+b.Box.Y2) })
+	continuesRow := func(row []Object, b Box) bool {
+		last := row[len(row)-1].Box
+		isAbove := func(o Object) bool { return o.Box.X1 < b.X2 && b.X1 < o.Box.X2 && o.Box.Y2 <= b.centre().Y1 }
+		return min(last.Y2, b.Y2)-max(last.Y1, b.Y1) >= min(last.H(), b.H())/2 && !slices.ContainsFunc(row, isAbove)
+	}
+	for len(objects) > 0 {
+		n := 1
+		for n < len(objects) && continuesRow(objects[:n], objects[n].Box) {
+			n++
 		}
+		slices.SortStableFunc(objects[:n], func(a, b Object) int {
+			return cmp.Compare(a.Box.X1+a.Box.X2, b.Box.X1+b.Box.X2)
+		})
+		objects = objects[n:]
 	}
-	if output.CrossClassIoU > 0 {
-		slices.SortFunc(found, compareDefects)
-		found = suppressAcrossClasses(found, output.CrossClassIoU)
-	}
-	for _, d := range found {
-		objects = append(objects, Object{Box: d.Box, Outline: d.Mask.outline(), Class: d.Class, Score: d.Score})
-	}
-	return objects
-}
-
-// outline returns a polygon through the highest and the lowest foreground pixel of each column. It returns nil for a
-// mask that is nil, empty or malformed.
-func (m *Mask) outline() []Point {
-	if m == nil || m.Height < 1 {
-		return nil
-	}
-	lengths, _ := m.lengths()
-	var tops, bottoms []Point
-	at := 0
-	for i, n := range lengths {
-		for from := at; i%2 == 1 && from < at+n; from += m.Height - from%m.Height {
-			x := float64(from/m.Height) + 0.5
-			bottom := Point{X: x, Y: float64(min(from%m.Height+at+n-from, m.Height))}
-			if last := len(tops) - 1; last >= 0 && tops[last].X == x {
-				bottoms[last] = bottom
-				continue
-			}
-			tops = append(tops, Point{X: x, Y: float64(from % m.Height)})
-			bottoms = append(bottoms, bottom)
-		}
-		at += n
-	}
-	slices.Reverse(bottoms)
-	return slices.Concat(tops, bottoms)
 }
 
 // corners returns the object's outline, or the corners of its box if the outline is unknown.
@@ -218,8 +211,9 @@ func (o Object) corners() Polygon {
 	return o.Outline
 }
 
-// Length returns the largest diameter of the object's outline, or else the longer side of its box, in pixels.
-func (o Object) Length() float64 {
+// Extent returns the largest diameter of the object's outline, or else the longer side of its box, in pixels. It is what
+// ObjectRule.MaxLengthPx limits.
+func (o Object) Extent() float64 {
 	length := max(o.Box.W(), o.Box.H())
 	if len(o.Outline) == 0 {
 		return length
@@ -233,17 +227,22 @@ func (o Object) Length() float64 {
 	return length
 }
 
-// borderReach is the distance from a border, in pixels, within which an object counts as cut by that border. It allows
-// for an outline that has been simplified, and for a detector's imprecise box.
-const borderReach = 2
+const (
+	// borderReach is the distance from a border, in pixels of the frame, within which an object counts as cut by that
+	// border. It allows for an outline that has been simplified.
+	borderReach = 2
+	// detectorReach is the distance from a border, in pixels of a detector's input, within which an object may be cut.
+	// A trained YOLO26n ended its boxes of cut bottles up to this far before the border.
+	detectorReach = 4
+)
 
-// sidesReached returns the sides at which the object reaches the border of the finder's region or of the image. A point
-// on a slanted border belongs to the nearest side of the region's bounding box.
-func (o Object) sidesReached(finder Region, facts *ImageFacts) (sides Sides) {
+// sidesReached returns the sides at which the object comes within `reach` of the border of the finder's region or of the
+// image. A point on a slanted border belongs to the nearest side of the region's bounding box.
+func (o Object) sidesReached(finder Region, facts *ImageFacts, reach Point) (sides Sides) {
 	frame := Box{X2: float64(facts.Width), Y2: float64(facts.Height)}
 	region := finder.Box()
 	for _, p := range o.corners() {
-		around := Box{X1: p.X - borderReach, Y1: p.Y - borderReach, X2: p.X + borderReach, Y2: p.Y + borderReach}
+		around := Box{X1: p.X - reach.X, Y1: p.Y - reach.Y, X2: p.X + reach.X, Y2: p.Y + reach.Y}
 		if !frame.encloses(around) {
 			sides |= frame.nearestSide(around)
 		} else if around = facts.toTemplate(around); !finder.covers(around) {

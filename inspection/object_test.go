@@ -22,7 +22,7 @@ image: {size: [400, 200]}
 report_at: 0.2
 plc_values: [{region: part, value: failed_objects}, {region: part, value: objects_cap}]
 tools:
-  find: {model: d, classes: {cap: {ignore: true}, oil: {reject_at: 0.5}}}
+  find: {model: d, classes: {cap: {ignore: true}, plug: {ignore: true}, oil: {reject_at: 0.5}}}
   check: %s
 regions:
   - {name: belt, tool: find, box: [0, 20, 400, 180]}
@@ -132,7 +132,13 @@ func TestObjectsAreCountedByClass(t *testing.T) {
 
 func TestWhatWasNotCheckedNeverPasses(t *testing.T) {
 	const alongBelt = "ignore_border: [left, right], max_length_px: 50"
-	good := capAt(100, 60, 40, 1)
+	good, second, third := capAt(100, 60, 40, 1), capAt(150, 60, 40, 1), capAt(200, 60, 40, 1)
+	// One pixel of this detector's input is three pixels of the frame.
+	coarse := func(found ...inspection.Candidate) belt {
+		b := beltWith(found...)
+		b.finder.InputPixel = inspection.Point{X: 3, Y: 3}
+		return b
+	}
 	with := func(b belt, change func(*belt)) belt {
 		change(&b)
 		return b
@@ -151,15 +157,20 @@ func TestWhatWasNotCheckedNeverPasses(t *testing.T) {
 		"black":                {with(beltWith(), blank(4)), "min: 0", "UNDETERMINED BLANK_IMAGE"},
 		"white":                {with(beltWith(), blank(254)), "min: 0", "UNDETERMINED BLANK_IMAGE"},
 		"small and dark field": {with(beltWith(good), blank(4)), "", "PASS"},
-		"too many":             {beltWith(good, good, good, good), "", "UNDETERMINED TOO_MANY_OBJECTS"},
+		"too many":             {beltWith(good, second, third, capAt(250, 60, 40, 1)), "", "UNDETERMINED TOO_MANY_OBJECTS"},
 		"not handed on":        {beltWith(good, oil), "", "FAIL"},
 		"at the image's edge":  {beltWith(good, capAt(0, 60, 30, 1)), "", "REVIEW"},
 		"at the region's edge": {beltWith(good, capAt(200, 20, 40, 1)), "", "REVIEW"},
-		"entering":             {beltWith(good, good, good, capAt(370, 60, 30, 1)), alongBelt, "PASS"},
+		"entering":             {beltWith(good, second, third, capAt(370, 60, 30, 1)), alongBelt, "PASS"},
 		"entering, too long":   {beltWith(good, capAt(340, 60, 60, 1)), alongBelt, "REVIEW"},
 		"at the belt's edge":   {beltWith(good, capAt(200, 140, 40, 1)), alongBelt, "REVIEW"},
 		"in a corner":          {beltWith(good, capAt(0, 140, 30, 1)), alongBelt, "REVIEW"},
 		"only ignored ones":    {beltWith(capAt(0, 60, 30, 1)), alongBelt, "FAIL"},
+		"near the border":      {coarse(capAt(11, 60, 30, 1)), "", "REVIEW"},
+		"clear of the border":  {coarse(capAt(13, 60, 30, 1)), "", "PASS"},
+		"near the belt's edge": {coarse(good, capAt(0, 130, 30, 1)), alongBelt, "REVIEW"},
+		// The object counts, or the image would fail for having none.
+		"near an ignored side": {coarse(capAt(11, 60, 30, 1)), alongBelt, "PASS"},
 		"finder unfinished": {
 			with(beltWith(), func(b *belt) { b.finder.Completed = false }), "min: 0", "UNDETERMINED MODEL_OUTPUT",
 		},
@@ -241,7 +252,9 @@ func TestEachIsRefusedWhereItCannotWork(t *testing.T) {
 		"largest number of objects": {surfaceCheck, "of: belt, classes: [cap]"},
 		`hands on class "oil"`:      {surfaceCheck, "of: belt, max: 3"},
 		"from 0 to max":             {surfaceCheck, valid + ", min: 4"},
-		"only a count knows":        {surfaceCheck, valid + ", upright: true"},
+		"so no object would pass":   {surfaceCheck, valid + ", ranges: [{area_px: [9, 5]}]"},
+		"sorts into no classes":     {surfaceCheck, valid + ", ranges: [{number: 1}]"},
+		"describe the same objects": {sortingCheck, valid + ", ranges: [{number: 1}, {number: 1}]"},
 		"longest good object":       {surfaceCheck, valid + ", ignore_border: [left]"},
 		"is not a side":             {surfaceCheck, valid + ", ignore_border: [up]"},
 		"cannot check objects":      {"{brightness: {min: 1}}", valid},

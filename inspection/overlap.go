@@ -9,18 +9,19 @@ import (
 // suppression). Two defects overlap if their intersection over union exceeds limit. The slice must be sorted by
 // priority, and is modified in place.
 func suppressAcrossClasses(all []Defect, limit float64) []Defect {
-	// Prefer TemplateBox to Box. Box is aligned with the frame's axes, so on a rotated part it is too large, and
-	// separate defects would seem to overlap.
-	shape := func(d Defect) Shape { return Shape{*cmp.Or(d.TemplateBox, &d.Box), d.Polygon} }
 	kept := all[:0]
 	for _, d := range all {
-		suppresses := func(k Defect) bool { return k.Class != d.Class && shape(k).Overlap(shape(d)) > limit }
+		suppresses := func(k Defect) bool { return k.Class != d.Class && k.shape().Overlap(d.shape()) > limit }
 		if !slices.ContainsFunc(kept, suppresses) {
 			kept = append(kept, d)
 		}
 	}
 	return kept
 }
+
+// shape returns the area by which the defect is compared with others. It prefers TemplateBox to Box, because Box is
+// aligned with the frame's axes. On a rotated part Box is too large, and separate defects would seem to overlap.
+func (d Defect) shape() Shape { return Shape{*cmp.Or(d.TemplateBox, &d.Box), d.Polygon} }
 
 // Overlap returns the intersection over union (IoU) of two boxes.
 func (b Box) Overlap(o Box) float64 {

@@ -89,20 +89,11 @@ func (r *Recipe) Outdated() (p Problem) {
 }
 
 // IsScored reports whether defect d is judged by comparing its score with a threshold. It returns false for a wrong
-// count, a barcode fault, an out-of-limits measurement, an object at the border or a Classifier's answer.
+// count, a barcode fault, an out-of-limits measurement, an object at the border or with two classes, or a Classifier's answer.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]
-	isMeasured := d.Count != nil || d.Value != nil || d.Class == ClassObjectAtBorder
+	isMeasured := d.Count != nil || d.Value != nil || d.isByObjectRule()
 	return !isMeasured && r.Classifier == nil && (!known || len(t.Classes) > 0)
-}
-
-// IsAuxiliary reports whether defect d was found by a side check, and so says nothing about whether the recipe's models
-// work. The side checks are barcode reading, the checks of the objects' number and position and, if the recipe uses a
-// model, all tools that do not use one.
-func (j *Judgement) IsAuxiliary(d Defect) bool {
-	withoutModel := func(g RegionResult) bool { return g.Name == d.Region && g.Model.Name == "" }
-	isUnchecked := d.Class == ClassObjectAtBorder || d.ValueName() == ValueObjects
-	return IsCodeFault(d.Class) || isUnchecked || j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
 }
 
 // NoMaximum is the value of Count.Max that means no upper limit.

@@ -1,7 +1,9 @@
 package recipe
 
 import (
+	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -45,6 +47,7 @@ func (d *recipeParser) each(entry object, g *inspection.Region) {
 		rule.Size.Width, rule.Size.Height = d.sides(o.at("size_px"), o.name("size_px"), minCellPx, maxObjectCropPx)
 	}
 	d.objectBorder(o, rule)
+	rule.Ranges = objectRanges(Settings{d, o}, d.recipe.Tools[g.Tool].Classifier)
 	g.Each = rule
 	finder := d.finder(o, rule)
 	g.Polygon = finder.Polygon
@@ -70,6 +73,61 @@ func (d *recipeParser) objectBorder(o object, rule *inspection.ObjectRule) {
 	rule.MaxLengthPx = o.number("max_length_px", 1, maxCoordinate, 0)
 }
 
+// objectRanges parses the key "ranges". The classifier is nil unless the region's tool sorts its objects. An entry whose
+// class the classifier lacks is accepted and has no effect, so that removing a class leaves the recipe valid.
+func objectRanges(each Settings, classifier *inspection.ClassifierRules) (all []inspection.ObjectRanges) {
+	for _, s := range each.Mappings("ranges", rangeKeys{}) {
+		r := inspection.ObjectRanges{Limits: map[inspection.ObjectMeasure]inspection.Range{}}
+		r.Class = s.object.integer("number", 1, inspection.MaxClassNumber, 0, "write the number of a class under sort")
+		if r.Class != 0 && classifier == nil {
+			s.Fail("number", "remove it", "the region's tool sorts into no classes")
+		}
+		for _, measure := range inspection.ObjectMeasures() {
+			key := rangeKeyOf[measure]
+			if !s.Has(key.name) {
+				continue
+			}
+			ends := s.Numbers(key.name, 2, 0, key.highest)
+			if ends[0] > ends[1] {
+				s.Fail(key.name, "write [low, high]", "%g is above %g, so no object would pass", ends[0], ends[1])
+			}
+			r.Limits[measure] = inspection.Range{Min: ends[0], Max: ends[1]}
+		}
+		if slices.ContainsFunc(all, func(other inspection.ObjectRanges) bool { return other.Class == r.Class }) {
+			each.Fail("ranges", "join the two entries", "two entries describe the same objects")
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// rangeKeyOf contains the key of each measure in an entry of "ranges", and the highest limit that it accepts.
+var rangeKeyOf = map[inspection.ObjectMeasure]struct {
+	name    string
+	highest float64
+}{
+	inspection.MeasureArea:      {"area_px", 2 * maxCoordinate * maxCoordinate},
+	inspection.MeasureLength:    {"length_px", 2 * maxCoordinate},
+	inspection.MeasureSolidity:  {"solidity", 1},
+	inspection.MeasureGreyLevel: {"grey", math.MaxUint8},
+}
+
+// missingFinder reports that no region above this one has the name in the key "of".
+func (d *recipeParser) missingFinder(o object, name string) {
+	for _, cells := range d.cellsOf {
+		if len(cells) == 0 || cells[0].Name != (inspection.Cell{Row: 1, Column: 1}).Name(name) {
+			continue
+		}
+		remedy := fmt.Sprintf("remove its key repeat, or give each of its cells %s to %s a region with each",
+			cells[0].Name, cells[len(cells)-1].Name)
+		d.fail(o.at("of"), o.name("of"), remedy,
+			"region %q is divided into %d cells, which cannot be one finder", clip(name), len(cells))
+		return
+	}
+	d.fail(o.at("of"), o.name("of"), "name a region that stands above this one in the list",
+		"there is no region %q so far", clip(name))
+}
+
 // finder returns the region that the key "of" names, and checks that its tool can hand objects on as the rule asks. It
 // returns the zero Region after an error.
 func (d *recipeParser) finder(o object, rule *inspection.ObjectRule) inspection.Region {
@@ -81,8 +139,7 @@ func (d *recipeParser) finder(o object, rule *inspection.ObjectRule) inspection.
 	_, counts := tool.Checker.(inspection.Finder)
 	switch {
 	case finder.Name == "":
-		d.fail(o.at("of"), o.name("of"), "name a region that stands above this one in the list",
-			"there is no region %q so far", clip(rule.Of))
+		d.missingFinder(o, rule.Of)
 	case finder.Each != nil:
 		d.fail(o.at("of"), o.name("of"), "name region "+finder.Each.Of, "objects cannot be found within objects")
 	case counts && len(rule.Classes) > 0:
@@ -92,8 +149,6 @@ func (d *recipeParser) finder(o object, rule *inspection.ObjectRule) inspection.
 	case len(tool.Classes) == 0:
 		d.fail(o.at("of"), o.name("of"), "name a region with a count or a detector",
 			"region %q finds no objects", finder.Name)
-	case rule.Upright:
-		d.fail(o.at("upright"), o.name("upright"), "remove it", "only a count knows how its objects are turned")
 	default:
 		d.checkHandedOn(o, rule, finder.Tool)
 		return finder

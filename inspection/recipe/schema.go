@@ -278,7 +278,8 @@ type eachKeys struct {
 	// to fill the model's input. The crop of a larger object keeps these proportions. Values: px, 8 to 8192.
 	// Default: the object's box with its margin.
 	SizePx []int `yaml:"size_px"`
-	// Turn each object of a count so that its long axis is vertical.
+	// Turn each object so that its long axis is vertical. The finder must be a count, or a detector that gives rotated
+	// boxes or masks.
 	Upright bool `yaml:"upright"`
 	// The sides at which a partly visible object is ignored, as in `[left, right]` for a belt whose frames overlap by
 	// more than `max_length_px`. At any other side of the image or of the finder's region, such an object gives
@@ -287,6 +288,27 @@ type eachKeys struct {
 	// The length of the longest good object. A longer object at the border is never ignored. Values: px. Required
 	// with `ignore_border`.
 	MaxLengthPx float64 `yaml:"max_length_px"`
+	// The ranges of a good object's measures, which teaching writes. An object outside a range gives REVIEW, even if the
+	// model passes it. Default: any object.
+	Ranges []rangeKeys `yaml:"ranges"`
+}
+
+type rangeKeys struct {
+	// The number of the class under `sort` to which the entry applies, if that class passes. Values: 1 to 32767.
+	// Default: all objects whose class has no entry of its own.
+	Number int `yaml:"number"`
+	// The area within the object's outline, or else the area of its box. Values: `[low, high]` in square px. Default:
+	// any area.
+	AreaPx []float64 `yaml:"area_px"`
+	// The largest diameter of the object's outline, or else the diagonal of its box. Values: `[low, high]` in px.
+	// Default: any length.
+	LengthPx []float64 `yaml:"length_px"`
+	// The object's area divided by that of its convex hull. Two parts that touch have a lower solidity than one part. A
+	// box always has 1. Values: `[low, high]`, 0 to 1. Default: any solidity.
+	Solidity []float64 `yaml:"solidity"`
+	// The object's median grey level, corrected for the light. Only a count with `find_only` measures it. Values:
+	// `[low, high]`, 0 to 255. Default: any grey level.
+	Grey []float64 `yaml:"grey"`
 }
 
 type repeatKeys struct {

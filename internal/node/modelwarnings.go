@@ -103,6 +103,20 @@ func (n *Node) runningModelWarnings() (warnings []inspection.Problem) {
 	return warnings
 }
 
+// regionWarnings returns the warnings about what the models of the active recipes' regions cannot see.
+func (n *Node) regionWarnings() (warnings []inspection.Problem) {
+	for _, status := range n.catalog.Recipes() {
+		for _, tool := range status.Recipe.ModelTools() {
+			ref := status.Recipe.ModelOf(tool, status.Model)
+			// A model that is missing has a warning of its own.
+			if m, err := n.models.Repository().Get(ref.Name, ref.Version); err == nil {
+				warnings = append(warnings, inference.RegionWarnings(status.Recipe, tool, m)...)
+			}
+		}
+	}
+	return warnings
+}
+
 // recipesUsing returns the names of the recipes that use a model.
 func (n *Node) recipesUsing(model string) (names []string) {
 	for _, status := range n.catalog.Recipes() {

@@ -41,6 +41,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	s.Warnings = append(s.Warnings, deviceWarnings(s.Devices)...)
 	maps.Copy(s.Libraries, imaging.Versions())
 	s.Warnings = append(s.Warnings, n.runningModelWarnings()...)
+	s.Warnings = append(s.Warnings, n.regionWarnings()...)
 	var err error
 	var notKept string
 	// A database outage (ErrNotReady) does not make the node unready, because the journal still accepts frames.

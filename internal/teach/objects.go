@@ -396,7 +396,7 @@ func longestGood(t worker.TrainTask, isLearned func(i int) bool) (length float64
 	for i, e := range t.New {
 		if e.Object > 0 && !e.Origin.Defective() && isLearned(i) {
 			o, _ := t.ObjectOf(e.Frame)
-			length = max(length, o.Length())
+			length = max(length, o.Extent())
 		}
 	}
 	return math.Ceil(lengthRoom * length)

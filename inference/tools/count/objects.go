@@ -36,12 +36,10 @@ func handedOn(output any) (objects []inspection.Object) {
 
 // objectOf describes a blob in pixels of the frame.
 func objectOf(pixels vision.Region, toFrame func(inspection.Point) inspection.Point) inspection.Object {
-	// Below this ratio of length to width, the long axis would mostly follow the noise of the outline.
-	const minElongation = 1.2
 	object := inspection.Object{Outline: inspection.Polygon(pixels.Outline()).Map(toFrame), Score: 1}
 	object.Box = inspection.Area{Polygon: object.Outline}.Bounds()
 	axis, elongation := pixels.EllipticAxis()
-	if elongation < minElongation {
+	if elongation < inspection.MinElongation {
 		return object
 	}
 	// The third moment along the axis is positive towards the lighter end, which is called the top.

@@ -90,7 +90,7 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 		return callsAt(im, im.Baseline, b, auxiliary) && !callsAt(im, im.Draft, b, auxiliary)
 	}
 	if len(confirmed) == 0 { // without a box, the defect may be anywhere in the image
-		confirmed = []inspection.Box{{X2: math.MaxInt32, Y2: math.MaxInt32}}
+		confirmed = []inspection.Box{anywhere}
 	}
 	switch {
 	case im.State == replay.ImageMissing:
@@ -136,12 +136,24 @@ func isAuxiliaryAt(j *inspection.Judgement, b inspection.Box) bool {
 	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool { return d.Box == b && j.IsAuxiliary(d) })
 }
 
-// callsAt reports whether j contains a defect that overlaps the box b. Any overlap is enough, because model versions
-// draw different boxes. Defects from secondary checks, such as a code reader, count only if `auxiliary` is true.
+// anywhere stands for the mark of an image that has none.
+var anywhere = inspection.Box{X2: math.MaxInt32, Y2: math.MaxInt32}
+
+// callsAt reports whether j finds the defect that the box b marks. Defects from auxiliary checks, such as a code reader,
+// count only if `auxiliary` is true.
 func callsAt(im replay.ReplayImage, j *inspection.Judgement, b inspection.Box, auxiliary bool) bool {
-	return slices.ContainsFunc(im.Finds(j), func(d inspection.Defect) bool {
-		return d.Box.Overlap(b) > 0 && (auxiliary || !j.IsAuxiliary(d))
-	})
+	known := im.KnownDefect()
+	known.Marks = []inspection.Box{b}
+	if b == anywhere {
+		known.Marks = nil
+	}
+	for _, d := range im.Baseline.Called() {
+		if d.Box == b &&
+			inspection.IsCodeFault(d.Class) { // The image has other defects too, but this mark is a code's.
+			known.Class = d.Class
+		}
+	}
+	return slices.ContainsFunc(known.Finds(j), func(d inspection.Defect) bool { return auxiliary || !j.IsAuxiliary(d) })
 }
 
 // confirmedDefects blocks a draft that would miss a confirmed defect which the active recipe finds. It uses the
@@ -163,7 +175,7 @@ func (c *check) confirmedDefects(
 	}
 	boxes := map[string][]inspection.Box{}
 	for _, it := range items {
-		boxes[it.ID] = it.Boxes
+		boxes[it.ID] = it.KnownDefect().Marks
 	}
 	var l losses
 	for im, err := range c.replays.Images(ctx, r.ID) {
@@ -181,10 +193,11 @@ func (c *check) confirmedDefects(
 // objectToLosses records the objections to the losses in report r, except for the images that the request accepts.
 func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.ReleaseRule) {
 	// The rule's limit is checked before any image is accepted, so that a consent cannot get a draft under the limit.
-	breaksRule := rule != nil && len(l.passed) > rule.MaxEscapes
-	acceptable := []*lostImages{&l.dropped, &l.otherReason}
+	// A marked defect that is no longer found is an escape, even if something else still stops its image.
+	breaksRule := rule != nil && len(l.passed)+len(l.dropped) > rule.MaxEscapes
+	acceptable := []*lostImages{&l.otherReason}
 	if !breaksRule {
-		acceptable = append(acceptable, &l.passed)
+		acceptable = append(acceptable, &l.passed, &l.dropped)
 	}
 	c.recordAccepted(accept(c.release.Accept, acceptable...))
 	c.lost += len(l.passed) + len(l.dropped) + len(l.otherReason)
@@ -203,15 +216,14 @@ func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.Relea
 			o.ItemNames = images.names()
 		}
 	}
-	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "would pass")
+	severity, limit := passesDefects, ""
 	if breaksRule {
-		passes = passes.Prefixed(fmt.Sprintf("allows %d escapes, and ", rule.MaxEscapes))
-		object(failsRule, draft.ObjectionPassesDefects, passes, l.passed, "")
-	} else {
-		object(passesDefects, draft.ObjectionPassesDefects, passes, l.passed, "")
+		severity, limit = failsRule, fmt.Sprintf("allows %d escapes, and ", rule.MaxEscapes)
 	}
-	drops := inspection.Problemf("GATE_CALLS_ELSEWHERE", "would pass")
-	object(passesDefects, draft.ObjectionCallsElsewhere, drops, l.dropped,
+	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "%swould pass", limit)
+	object(severity, draft.ObjectionPassesDefects, passes, l.passed, "")
+	drops := inspection.Problemf("GATE_CALLS_ELSEWHERE", "%swould pass", limit)
+	object(severity, draft.ObjectionCallsElsewhere, drops, l.dropped,
 		" on a part without the image's other defects")
 	if n := len(l.otherReason); n > 0 {
 		p := inspection.Problemf("GATE_OTHER_REASON", "still stops some bad images (%d), but no longer reports a "+

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -23,23 +22,27 @@ func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
 	return &r
 }
 
-// WithoutOtherCalls returns j without its reported defects if none of them is the image's known defect, so that a recipe
-// gets no credit for being right by accident. For example, a recipe that misses a scratch but reports an unreadable
-// barcode would pass the next scratched part.
+// WithoutOtherCalls returns j without its reported defects if none of them is of a kind that could be the image's known
+// defect, so that a recipe gets no credit for being right by accident. For example, a recipe that misses a scratch but
+// reports an unreadable barcode would pass the next scratched part.
+//
+// A call that merely lies beside the marks stays, although it finds nothing. The gate then still objects to a draft that
+// passes the image, because the mark may be imprecise.
 func (im ReplayImage) WithoutOtherCalls(j inspection.Judgement) inspection.Judgement {
-	proves := func(d inspection.Defect) bool {
-		marks := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
-		atConfirmed := len(im.Boxes) == 0 || slices.ContainsFunc(im.Boxes, marks)
-		return !inspection.IsCodeFault(d.Class) || inspection.IsCodeFault(im.Class) && atConfirmed
+	known := im.KnownDefect()
+	if !inspection.IsCodeFault(known.Class) {
+		known.Marks = nil
 	}
 	called := j.Called()
-	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(im.Finds(&j), proves) {
+	if im.Truth != inspection.TruthDefective || len(called) == 0 || len(known.Finds(&j)) > 0 {
 		return j
 	}
 	j.Defects = j.Defects[len(called):]
 	other := "another tool or value"
 	if inspection.IsCodeFault(called[0].Class) {
 		other = "a code"
+	} else if called[0].Class == inspection.ClassObjectAtBorder {
+		other = "an object at the border"
 	}
 	j.Detail = "only " + other + " fails, and it is not the confirmed defect: " + j.Detail
 	j.Reason = inspection.ReasonNone

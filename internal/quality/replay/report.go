@@ -120,14 +120,12 @@ func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 	// Count UNDETERMINED separately, because being unable to judge an image is not the same as finding its defect.
 	case j.Verdict == inspection.Undetermined:
 		s.Refused++
-	// The recipe reported a defect, but not the defect that a person confirmed.
-	case len(j.Called()) > 0 && len(im.Finds(j)) == 0:
-		s.Missed++
 	default:
-		s.Missed += passed
+		parts, missed := im.KnownDefect().Misses(j)
+		s.Missed += missed
 		if im.isIndependentDefect() {
-			s.Escapes.Of++
-			s.Escapes.Count += passed
+			s.Escapes.Of += parts
+			s.Escapes.Count += missed
 		}
 	}
 }

@@ -146,7 +146,7 @@ func ImageOfItem(it inspection.TestItem) ReplayImage {
 	im.Truth = it.Kind.Truth()
 	im.Independent = it.Independent()
 	im.Class = it.Class
-	im.Boxes = it.Boxes
+	im.Boxes = it.KnownDefect().Marks
 	im.Decided = it.Decided
 	if it.Image.State == inspection.ImageLost {
 		im.State = ImageMissing

@@ -3,7 +3,6 @@ package replay
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -197,7 +196,7 @@ type Comparison struct {
 // Score contains the error counts of either the draft or the active revision. The confidence intervals are exact
 // (Clopper-Pearson).
 type Score struct {
-	// Escapes is the fraction of defective images that got PASS, not counting those that were UNDETERMINED. To avoid
+	// Escapes is the fraction of bad parts that were missed, not counting those that were UNDETERMINED. To avoid
 	// bias, it is measured only on uploaded images that the model was not trained on.
 	Escapes inspection.Rate `json:"escapes"`
 	// FalseCalls is the share of good parts that did not get PASS. See goodImage.
@@ -205,7 +204,8 @@ type Score struct {
 	// Refused counts the defective images that were UNDETERMINED. They did not pass, but no defect was found.
 	Refused int `json:"refused"`
 	Passed  int `json:"passed"` // all images that got PASS, whatever their label
-	// Missed counts the defective images whose defect was not found. It is used by the release gate.
+	// Missed counts the bad parts whose defect was not found. An image is one part, except that each marked object is a
+	// part of its own. The release gate uses this count.
 	Missed int `json:"missed"`
 }
 
@@ -327,9 +327,12 @@ func (im ReplayImage) ClassChanges() []inspection.ClassChange {
 	return inspection.ClassChanges(im.Baseline.Regions, im.Draft.Regions)
 }
 
+// KnownDefect returns what people have said about the image's defect.
+func (im ReplayImage) KnownDefect() inspection.KnownDefect {
+	return inspection.KnownDefect{Marks: im.Boxes, Class: im.Class, Decided: im.Decided}
+}
+
 // Finds returns those defects in j that could be the real defect that a person confirmed in this image.
 func (im ReplayImage) Finds(j *inspection.Judgement) []inspection.Defect {
-	return slices.DeleteFunc(slices.Clone(j.Called()), func(d inspection.Defect) bool {
-		return !im.Decided.Finds(j, d)
-	})
+	return im.KnownDefect().Finds(j)
 }

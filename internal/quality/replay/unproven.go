@@ -165,10 +165,13 @@ func (im ReplayImage) proves(j *inspection.Judgement, tool string) bool {
 	if j == nil || !im.isIndependentDefect() {
 		return false
 	}
-	if tool == "" {
-		return j.Verdict == inspection.Fail || j.Verdict == inspection.Review
+	if parts, missed := im.KnownDefect().Misses(j); tool == "" {
+		return j.Verdict != inspection.Undetermined && missed < parts
 	}
-	return slices.ContainsFunc(im.Finds(j), func(d inspection.Defect) bool { return d.Tool == tool })
+	return slices.ContainsFunc(
+		im.Finds(j),
+		func(d inspection.Defect) bool { return d.Tool == tool && !j.IsAuxiliary(d) },
+	)
 }
 
 // provenByChallengePart reports whether the tool has shown that it works, by finding a defect on a bad challenge part.
@@ -188,7 +191,7 @@ func (s *Service) provenByChallengePart(
 	}
 	called := func(r inspection.Result) bool {
 		j := r.Primary()
-		ofTool := func(d inspection.Defect) bool { return d.Tool == tool }
+		ofTool := func(d inspection.Defect) bool { return d.Tool == tool && !j.IsAuxiliary(d) }
 		return j.Model.Name == active.Model.Name && slices.ContainsFunc(j.Called(), ofTool) && !learned.HasResult(&r)
 	}
 	for _, m := range recipe.Challenge.Parts {

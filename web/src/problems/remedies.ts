@@ -52,6 +52,7 @@ const remedies: Partial<Record<Code, Place>> = {
   RECIPE_UNUSABLE: 'checks',
   RECIPE_FILE_UNUSED: 'versions',
   RECIPE_WITHOUT_IMAGE_SIZE: 'checks',
+  REGION_PARTLY_SEEN: 'checks',
   RECIPE_UNPROVEN: 'images',
   MODEL_UNVALIDATED: 'review',
   MODEL_CONTRADICTED: 'images',

@@ -286,6 +286,7 @@ export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
   !defect.count &&
   !defect.value &&
   defect.class !== 'object_at_border' &&
+  defect.class !== 'ambiguous_object' &&
   !classEvidenceOf(defect, judgement) &&
   !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
 

@@ -14,6 +14,8 @@ export const keys = byValue({
   size_px: 'least size of a crop',
   upright: 'turn upright',
   ignore_border: 'sides at which objects are ignored',
+  ranges: 'ranges of a good object',
+  solidity: 'solidity',
   max_length_px: 'longest good object',
   pitch_px: 'distance of columns and rows',
   overlap_px: 'overlap',

@@ -15,6 +15,8 @@ export const keys: typeof en = {
   size_px: '裁剪的最小尺寸',
   upright: '转正',
   ignore_border: '忽略物体的边缘',
+  ranges: '合格物体的范围',
+  solidity: '密实度',
   max_length_px: '最长的合格物体',
   pitch_px: '列距和行距',
   overlap_px: '重叠',

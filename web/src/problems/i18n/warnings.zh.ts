@@ -132,6 +132,8 @@ export const warnings: typeof en = {
   RECIPE_UNPROVEN: (p) => `产品 ${p.recipe} 尚未用不良品测试，可能漏检很多缺陷。`,
   MODEL_UNVALIDATED: (p) =>
     `模型 ${p.model} 报出的缺陷尚未有人确认。请检测一个不良品，并确认其缺陷。`,
+  REGION_PARTLY_SEEN: (p) =>
+    `模型 ${p.model} 只能看到区域 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制区域，或改用不裁剪的模型版本。`,
   MODEL_SKIPS_PIXELS: (p) =>
     `图像为适应模型 ${p.model} 被大幅缩小，细小缺陷可能漏检。请分块检测，或改用带抗锯齿缩放的模型版本。`,
   MODEL_CONTRADICTED: (p) =>

@@ -1,0 +1,41 @@
+package inference
+
+import (
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// RegionWarnings returns warnings about what model m cannot see in the regions of the named tool of recipe r. They are
+// no errors, because a stored recipe must still run.
+func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warnings []inspection.Problem) {
+	for _, g := range r.Regions {
+		if tool == "" || g.Tool != tool || g.Each != nil {
+			continue
+		}
+		// A few pixels at the rim get lost in rounding, and are not worth a warning.
+		const leastPercent = 98
+		if percent := int(math.Round(100 * seenShare(g, &m.Manifest))); percent < leastPercent {
+			const format = "recipe %s: model %s sees only the middle %d %% of region %s, so it finds no defect in the " +
+				"rest: draw the region in the shape of the model's input, or use a version of the model that does not crop"
+			p := inspection.Problemf("REGION_PARTLY_SEEN", format, r.Name, m.Ref.Label(), percent, g.Name)
+			p = p.With("recipe", r.Name).With("model", m.Ref.Name).With("region", g.Name).With("percent", percent)
+			return append(warnings, p) // One warning is enough for the many cells of a grid.
+		}
+	}
+	return warnings
+}
+
+// seenShare returns the share of a fixed region's area that a model inspects. Either the preprocessing or the graph may
+// cut off the rest.
+func seenShare(g inspection.Region, m *models.Manifest) float64 {
+	in := m.Inputs[0]
+	inspected := m.MapArea()
+	share := inspected.W() * inspected.H() / float64(in.Width*in.Height)
+	if size := g.Rect().Size(); in.Resize == models.Crop {
+		ratio := float64(size.X*in.Height) / float64(size.Y*in.Width)
+		share *= min(ratio, 1/ratio)
+	}
+	return share
+}
