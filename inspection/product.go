@@ -12,6 +12,7 @@ type LabelledFile struct {
 	Class     string                // the defect's class; may be empty
 	Boxes     []Box                 // the defects' boxes in image pixels; may be empty
 	Serial    string                // the serial of the part; may be empty
+	Path      string                // the file's path on the sender's machine; may be empty
 	Read      func() (Image, error) // Read loads the image. It may be called more than once.
 }
 

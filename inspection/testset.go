@@ -61,6 +61,8 @@ type TestItem struct {
 	Kind   TestKind
 	Result ResultID // Result is the production result that the image came from. It is empty for an uploaded file.
 	File   string   // File is the name of the uploaded file. It is empty if the image came from production.
+	// Paths lists where an uploaded file lay on the senders' machines, if they have said so. The newest path is last.
+	Paths []string
 	// Frame is the recorded metadata, without Image.Data. For an uploaded file, only Recipe, View and Reference are
 	// set.
 	Frame Frame

@@ -48,7 +48,7 @@ type Training struct {
 	// The number of rotation angles at which each image of a good part is used for training. Values: 0 to 64. Default:
 	// no rotated copies.
 	Turns int `yaml:"turns,omitempty"`
-	// The input size with which a surface model was asked to be taught. Teaching again uses the same value. Values: px.
+	// The input size with which the model was asked to be taught. Teaching again uses the same value. Values: px.
 	// Default: that of the grade, or the size of the largest region if that is smaller.
 	Side int `yaml:"side,omitempty"`
 	// Whether the graph compares colours. Teaching again gives the next version the same value.

@@ -7962,6 +7962,44 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Try collection image
+  /v1/folder-labels:
+    post:
+      tags:
+        - Products
+      description: Says which images of some folders are good or bad, by the rules of "assay teach". It reads the folders' names, COCO and YOLO files, and masks. It needs no image of a part, and changes nothing.
+      operationId: labelFolders
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/LabelFoldersRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LabelFoldersResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Label folders
   /v1/collections/{recipe}/widen:
     post:
       tags:
@@ -12673,6 +12711,24 @@ components:
         - patch
         - before
         - after
+    FolderFile:
+      type: object
+      properties:
+        path:
+          type: string
+          description: The file's relative path, such as parts/train/1.png.
+        width:
+          type: integer
+          description: The size of an upright image, in px. It is needed only if there are annotations.
+          format: int64
+        height:
+          type: integer
+          format: int64
+        gzip:
+          type: string
+          description: The content of a mask or of an annotation file, compressed with gzip. It is empty for an image of a part.
+          format: byte
+      description: An image of a part, or another file that lies among such images.
     ForgetCameraRequest:
       type: object
       properties:
@@ -14175,6 +14231,87 @@ components:
         - revoked
         - by
         - at
+    LabelFoldersRequest:
+      type: object
+      properties:
+        files:
+          type: array
+          items:
+            $ref: '#/components/schemas/FolderFile'
+          description: At most 20,000 files.
+        defective:
+          type: boolean
+          description: The images of which neither a folder's name nor an annotation says anything are bad, instead of good.
+    LabelFoldersResponse:
+      type: object
+      properties:
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/LabelledFile'
+          description: The images for teaching. Each one's path is that of the request.
+        reserved:
+          type: array
+          items:
+            $ref: '#/components/schemas/LabelledFile'
+          description: The images in folders such as val or test, which are reserved for testing.
+        notes:
+          type: array
+          items:
+            type: string
+          description: Warnings, and a sentence on the files that are left out for each reason.
+      required:
+        - images
+        - reserved
+        - notes
+    LabelledFile:
+      type: object
+      properties:
+        name:
+          type: string
+        defective:
+          type: boolean
+        class:
+          type: string
+          description: The defect's class. It may be empty.
+        boxes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Optional boxes around the defects, in px of the image.
+        format:
+          $ref: '#/components/schemas/ImageFormat'
+        pixelFormat:
+          type: integer
+          description: These four describe a raw image, as in FrameHeader.
+          format: int64
+        width:
+          type: integer
+          format: int64
+        height:
+          type: integer
+          format: int64
+        stride:
+          type: integer
+          format: int64
+        serial:
+          type: string
+          description: The serial of the part. Images with the same serial count as one part.
+        path:
+          type: string
+          description: The file's absolute path on the sender's machine. It is optional, and is returned in TestItem.paths.
+      required:
+        - name
+        - defective
+        - class
+        - boxes
+        - format
+        - pixelFormat
+        - width
+        - height
+        - stride
+        - serial
+        - path
     LabelledImage:
       type: object
       properties:
@@ -20094,6 +20231,11 @@ components:
             type: string
             format: byte
           description: Images without a label, which count for nothing until they get one. Send them without `good` and `defect`.
+        next:
+          type: array
+          items:
+            type: string
+          description: An assay.v1.LabelledFile in JSON, which gives the name, the class and the boxes of the next file in the form.
         serial:
           type: string
           description: The serial of the part that all these images show.
@@ -20178,6 +20320,11 @@ components:
           items:
             $ref: '#/components/schemas/ClassLabel'
           description: The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems.
+        paths:
+          type: array
+          items:
+            type: string
+          description: The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has left its folder.
       required:
         - id
         - kind
@@ -20198,6 +20345,7 @@ components:
         - use
         - classes
         - proposedClasses
+        - paths
     TestKind:
       description: |-
         Why an image is in a test set.

@@ -272,6 +272,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir, Memory: n.catalogMemory()}
 	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
 	n.testSetKeeper.SetReleaseRules(n.catalog)
+	n.testSetKeeper.SetModels(repo.List)
 	n.versions = catalog.NewVersions(n.catalog, n.models, modelPeers{n})
 	return nil
 }

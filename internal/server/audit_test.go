@@ -250,7 +250,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"ForwardWatch",
-		"FindUnrecorded", "FindTaughtImage", "SuggestAlarms",
+		"LabelFolders", "FindUnrecorded", "FindTaughtImage", "SuggestAlarms",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

@@ -76,8 +76,19 @@ func (classifier) check(s *Service, r *inspection.Recipe, req Request) error {
 	return s.checkTeachable(r, req.Name, func(m *models.Model) bool { return m.Manifest.Sorts() })
 }
 
-// inherit keeps nothing, because cross-validation chooses a classifier's settings each time.
-func (classifier) inherit(*Service, *inspection.Recipe, *Request) error { return nil }
+// inherit keeps the grade, and a size that somebody has stated. Cross-validation chooses any other size each time.
+func (classifier) inherit(s *Service, _ *inspection.Recipe, req *Request) error {
+	base := s.inheritedFrom(*req)
+	if base == nil {
+		return nil
+	}
+	isSame, err := req.inheritGrade(base)
+	if isSame {
+		req.Side = cmp.Or(req.Side, base.Manifest.Training.Side)
+	}
+	req.backboneOf = nil // A classifier's graph has only the quantised backbone, from which nothing can be taught.
+	return err
+}
 
 func (classifier) checkEnough(req Request) error {
 	if len(req.items) == 0 {

@@ -43,6 +43,8 @@ type choice struct {
 	learned, byEngineer map[string]bool
 	// learnedObjects has the boxes of the objects that those versions have learned as good, by their frame.
 	learnedObjects map[inspection.ResultID][]inspection.Box
+	// learnedDecisions has a training image for each decision that those versions have learned, by its result.
+	learnedDecisions map[inspection.ResultID]models.TrainingImage
 	// unaccepted has the IDs of the outliers that those versions have learned, but that nobody has accepted.
 	unaccepted []string
 	// judgedBad has the IDs of the images whose parts an operator has judged bad.
@@ -74,6 +76,7 @@ func (c choice) regions(it inspection.TestItem, r *inspection.Recipe, model stri
 func (s *Service) choiceAfter(earlier []*models.Model) choice {
 	c := choice{decisions: map[string]decision{}, learned: map[string]bool{}, byEngineer: map[string]bool{}}
 	c.learnedObjects = map[inspection.ResultID][]inspection.Box{}
+	c.learnedDecisions = map[inspection.ResultID]models.TrainingImage{}
 	for _, m := range earlier {
 		if outliers := m.Manifest.Training.Outliers; len(outliers) > 0 && !s.wasActive(m.Ref) {
 			c.unaccepted = append(c.unaccepted, outliers...)
@@ -82,7 +85,10 @@ func (s *Service) choiceAfter(earlier []*models.Model) choice {
 			addKeys(c.learned, TrainingKeys(im))
 			if len(im.Operators) == 0 {
 				addKeys(c.byEngineer, TrainingKeys(im))
-			} else if len(im.Object) > 0 && !im.Defective() {
+				continue
+			}
+			c.learnedDecisions[im.Result] = im
+			if len(im.Object) > 0 && !im.Defective() {
 				c.learnedObjects[im.Result] = append(c.learnedObjects[im.Result], im.ObjectBox())
 			}
 		}
@@ -151,7 +157,7 @@ func (c choice) admit(it inspection.TestItem, r *inspection.Recipe, model string
 	if it.Use == inspection.UseTeaching || hasAny(c.byEngineer, imageKeys(it)) {
 		return ""
 	}
-	d, stands := c.labels.decisionOn(it, r, model)
+	d, stands := c.decisionOn(it, r, model)
 	if !stands {
 		return "no operator's decision stands behind the label, and the image is not chosen for teaching"
 	}

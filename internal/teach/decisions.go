@@ -17,10 +17,16 @@ type decision struct {
 // decisionOn returns the operator's decision that has given an image its label. The result `stands` is false if there
 // is none. The label alone does not show that, because it may be an engineer's, and because a collection that is
 // protected by a release rule keeps the label of a withdrawn decision.
-func (l *labels) decisionOn(it inspection.TestItem, r *inspection.Recipe, model string) (d decision, stands bool) {
+func (c choice) decisionOn(it inspection.TestItem, r *inspection.Recipe, model string) (d decision, stands bool) {
 	d.regions = decidedRegions(it, r, model)
-	result, known := l.results[it.Result]
-	if !known { // The result has expired, and the collection has the only record of its decision.
+	result, known := c.labels.results[it.Result]
+	if !known { // The result has expired, or belongs to the plant from which the product was imported.
+		isBad := it.Kind.Truth() == inspection.TruthDefective
+		if im, isLearned := c.learnedDecisions[it.Result]; isLearned && it.Result != "" && im.Defective() == isBad {
+			d.operators = im.Operators
+			d.dispositions = im.Dispositions
+			return d, true
+		}
 		d.operators = []string{it.By}
 		return d, it.FromProduction() && !it.Pinned
 	}

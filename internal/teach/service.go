@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -40,6 +41,7 @@ type Replays interface {
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 	ShowBadParts(ctx context.Context, items []inspection.TestItem) (map[string]bool, error)
+	WithdrawnSince(ctx context.Context, since time.Time, recipes []string) ([]string, error)
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 }
 

@@ -3018,6 +3018,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/folder-labels": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Label folders
+         * @description Says which images of some folders are good or bad, by the rules of "assay teach". It reads the folders' names, COCO and YOLO files, and masks. It needs no image of a part, and changes nothing.
+         */
+        post: operations["labelFolders"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/collections/{recipe}/widen": {
         parameters: {
             query?: never;
@@ -5510,6 +5530,23 @@ export interface components {
             /** @description How the chosen settings did. */
             after: components["schemas"]["FitOutcome"] | null;
         };
+        /** @description An image of a part, or another file that lies among such images. */
+        FolderFile: {
+            /** @description The file's relative path, such as parts/train/1.png. */
+            path?: string;
+            /**
+             * Format: int64
+             * @description The size of an upright image, in px. It is needed only if there are annotations.
+             */
+            width?: number;
+            /** Format: int64 */
+            height?: number;
+            /**
+             * Format: byte
+             * @description The content of a mask or of an annotation file, compressed with gzip. It is empty for an image of a part.
+             */
+            gzip?: string;
+        };
         ForgetCameraRequest: {
             line?: string;
             station?: string;
@@ -6304,6 +6341,44 @@ export interface components {
             by: string;
             /** Format: date-time */
             at: string | null;
+        };
+        LabelFoldersRequest: {
+            /** @description At most 20,000 files. */
+            files?: components["schemas"]["FolderFile"][];
+            /** @description The images of which neither a folder's name nor an annotation says anything are bad, instead of good. */
+            defective?: boolean;
+        };
+        LabelFoldersResponse: {
+            /** @description The images for teaching. Each one's path is that of the request. */
+            images: components["schemas"]["LabelledFile"][];
+            /** @description The images in folders such as val or test, which are reserved for testing. */
+            reserved: components["schemas"]["LabelledFile"][];
+            /** @description Warnings, and a sentence on the files that are left out for each reason. */
+            notes: string[];
+        };
+        LabelledFile: {
+            name: string;
+            defective: boolean;
+            /** @description The defect's class. It may be empty. */
+            class: string;
+            /** @description Optional boxes around the defects, in px of the image. */
+            boxes: components["schemas"]["Box"][];
+            format: components["schemas"]["ImageFormat"];
+            /**
+             * Format: int64
+             * @description These four describe a raw image, as in FrameHeader.
+             */
+            pixelFormat: number;
+            /** Format: int64 */
+            width: number;
+            /** Format: int64 */
+            height: number;
+            /** Format: int64 */
+            stride: number;
+            /** @description The serial of the part. Images with the same serial count as one part. */
+            serial: string;
+            /** @description The file's absolute path on the sender's machine. It is optional, and is returned in TestItem.paths. */
+            path: string;
         };
         /** @description One labelled image of a FitSettingsRequest. Without `item` or `result`, it is the next uploaded file. */
         LabelledImage: {
@@ -9609,6 +9684,8 @@ export interface components {
             use?: string;
             /** @description Images without a label, which count for nothing until they get one. Send them without `good` and `defect`. */
             unlabelled?: string[];
+            /** @description An assay.v1.LabelledFile in JSON, which gives the name, the class and the boxes of the next file in the form. */
+            next?: string[];
             /** @description The serial of the part that all these images show. */
             serial?: string;
         };
@@ -9654,6 +9731,8 @@ export interface components {
             classes: components["schemas"]["ClassLabel"][];
             /** @description The classes that operators have given in review. They are neither taught nor tested until an engineer confirms them, by giving the same classes with UpdateTestItems. */
             proposedClasses: components["schemas"]["ClassLabel"][];
+            /** @description The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has left its folder. */
+            paths: string[];
         };
         /**
          * @description Why an image is in a test set.
@@ -10431,6 +10510,7 @@ export type FitSettingsForm = components['schemas']['FitSettingsForm'];
 export type FitSettingsRequest = components['schemas']['FitSettingsRequest'];
 export type FitSettingsResponse = components['schemas']['FitSettingsResponse'];
 export type FittedSettings = components['schemas']['FittedSettings'];
+export type FolderFile = components['schemas']['FolderFile'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
 export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse'];
 export type ForgetRequest = components['schemas']['ForgetRequest'];
@@ -10486,6 +10566,9 @@ export type IssueCertificateResponse = components['schemas']['IssueCertificateRe
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
+export type LabelFoldersRequest = components['schemas']['LabelFoldersRequest'];
+export type LabelFoldersResponse = components['schemas']['LabelFoldersResponse'];
+export type LabelledFile = components['schemas']['LabelledFile'];
 export type LabelledImage = components['schemas']['LabelledImage'];
 export type LastPart = components['schemas']['LastPart'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
@@ -17080,6 +17163,39 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    labelFolders: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["LabelFoldersRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LabelFoldersResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     widenLimits: {

@@ -20,6 +20,9 @@ import (
 // FramesCSV is the name of the optional metadata file in a folder of images.
 const FramesCSV = "frames.csv"
 
+// NotInTable is the SkippedFile.Reason for an image that the folder's frames.csv does not list.
+const NotInTable = "no row in the table of frames"
+
 // FolderConfig says which images a Folder yields.
 type FolderConfig struct {
 	// Dir is the folder of the images.
@@ -135,6 +138,17 @@ func (f *Folder) addFiles(cfg FolderConfig) error {
 	return nil
 }
 
+// Only returns a new Folder that has only the rows for the image with the given path, which begins with FolderConfig.Dir.
+func (f *Folder) Only(path string) *Folder {
+	only := &Folder{dir: f.dir, maxBytes: f.maxBytes, levels: f.levels, warn: f.warn}
+	for _, item := range f.items {
+		if filepath.Base(item.file) == filepath.Base(path) && f.path(item.file) == path {
+			only.items = append(only.items, item)
+		}
+	}
+	return only
+}
+
 // Skipped returns the files and sub-folders that will not be read, with the reasons.
 func (f *Folder) Skipped() []SkippedFile { return f.skipped }
 
@@ -185,7 +199,7 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 	f.skipped = slices.DeleteFunc(f.skipped, func(s SkippedFile) bool { return listed[s.Name] })
 	for _, name := range imageNames {
 		if !listed[name] {
-			f.skipped = append(f.skipped, SkippedFile{name, "no row in the table of frames"})
+			f.skipped = append(f.skipped, SkippedFile{name, NotInTable})
 		}
 	}
 	return nil

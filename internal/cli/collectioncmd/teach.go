@@ -25,6 +25,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/recipes"
+	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -36,11 +37,12 @@ For a new product, give 20 or more images of good parts, all from the same view.
 anything that is unlike them, for a person to review. To teach a product again, give more images
 or none. With --decisions, the model also learns what operators have decided on the review page.
 
-With 5 or more bad parts, the model also finds fine cracks and small pits. Give a folder that
-contains good/ and either defect/ or one subfolder for each defect class. To mark the defects with
-boxes, put a COCO file called annotations.json beside the bad images. If a tool has several regions,
-or checks each object of an image, these boxes say which of them are bad. If several images show the
-same part, list their serials in frames.csv.
+With 5 or more bad parts, the model also finds fine cracks and small pits.
+` + upload.LabelsHelp + `
+For a new product, one folder alone or a list of files counts as good.
+
+If a tool has several regions, or checks each object of an image, the boxes say which of them are
+bad. If several images show the same part, list their serials in frames.csv.
 
 With --classes, give a folder that has 2 to 20 subfolders, each with about ten images of one class.
 If the classifier has several regions, put an image into CLASS/REGION/, or into CLASS/all/ if every
@@ -71,6 +73,7 @@ type teaching struct {
 	recursive, classes, release, override        bool
 	ignoreColour, wholeCrop                      bool
 	newProduct                                   *assayv1.NewProduct
+	labels                                       upload.Labels
 }
 
 // TeachCommand returns "assay teach".
@@ -81,7 +84,8 @@ func TeachCommand(a *cli.App) *cobra.Command {
 		Short: "Teach a product from images of its parts, or teach it again",
 		Long:  teachHelp,
 		Example: "  assay teach --name bottle --cycle-time 2s --release good-bottles/\n" +
-			"  assay teach --name bottle more-bottles/\n" +
+			"  assay teach --name bottle --good more-bottles/ --bad rejects/\n" +
+			"  assay teach --name bottle yolo-export/\n" +
 			"  assay teach --name bottle --decisions\n" +
 			"  assay teach --recipe my-recipes/housing.yaml labelled-housings/\n" +
 			"  assay teach --classes --name juice --pass banana,cherry juices/",
@@ -126,6 +130,7 @@ func TeachCommand(a *cli.App) *cobra.Command {
 	f.BoolVar(&t.override, "override", false, cli.OverrideHelp)
 	f.DurationVar(&t.wait, "wait", 0, "wait this long for the node to start")
 	registerBy(cmd, &t.req.By)
+	t.labels.Register(cmd)
 	t.registerModelFlags(f)
 	return cmd
 }
@@ -168,6 +173,8 @@ func (t *teaching) parseFlags(f *pflag.FlagSet) (err error) {
 			usage.Err)
 	case !slices.Contains([]string{"", "standard", "fine", "multiscale"}, t.req.GetGrade()):
 		return fmt.Errorf("%w: --grade %q: give standard, fine or multiscale", usage.Err, t.req.GetGrade())
+	case t.labels.AreGiven() && t.classes:
+		return fmt.Errorf("%w: with --classes, each folder's name is its class: leave out --good and --bad", usage.Err)
 	case len(t.pass) > 0 && !t.classes:
 		return fmt.Errorf("%w: --pass applies only to a classifier: add --classes", usage.Err)
 	}
@@ -205,7 +212,7 @@ func parseReviewShare(text string) (float64, error) {
 func (t *teaching) checkProduct(paths []string) error {
 	choosesArea := t.newProduct.GetAlign() != "" || t.newProduct.GetAnyAngle() || t.box != ""
 	switch {
-	case t.recipe == nil && len(paths) == 0:
+	case t.recipe == nil && len(paths) == 0 && !t.labels.AreGiven():
 		return fmt.Errorf("%w: the node has no product %s: name a folder of images, or continue a --draft",
 			usage.Err, t.req.GetRecipe())
 	case t.recipe == nil && !t.classes:
@@ -227,15 +234,17 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 	if err := t.checkProduct(paths); err != nil {
 		return err
 	}
-	if len(paths) > 0 {
+	if len(paths) > 0 || t.labels.AreGiven() {
 		uploaded, err := t.addImages(ctx, paths)
 		if err != nil {
 			return err
 		}
 		// The collection of an unreleased product may contain the images of an abandoned attempt.
-		if !t.isActive && t.req.GetDraft() == "" {
+		if t.isNew() {
 			for _, f := range uploaded {
-				t.req.Items = append(t.req.Items, f.Item)
+				if !f.Image.Reserved {
+					t.req.Items = append(t.req.Items, f.Item)
+				}
 			}
 			t.req.Items = slices.Compact(slices.Sorted(slices.Values(t.req.Items)))
 		}
@@ -250,6 +259,9 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 	}
 	return t.releaseDraft(ctx, draftID)
 }
+
+// isNew reports whether the product is taught only from the images that the command names.
+func (t *teaching) isNew() bool { return !t.isActive && t.req.GetDraft() == "" }
 
 // findRecipe reads the recipe that is to be taught, if there is one.
 func (t *teaching) findRecipe(ctx context.Context) error {

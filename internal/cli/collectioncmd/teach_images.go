@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +13,10 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
+	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -56,25 +56,27 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.Fi
 			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
 		}
 	}
-	var selection upload.Selection
+	var selection layout.Set
 	switch {
 	case t.classes:
 		selection, err = t.classFolders(paths)
 	case t.recipe != nil && t.recipe.Classifier != nil:
 		err = fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.recipe.Name)
 	default:
-		if selection, err = upload.Label(paths, t.recursive); err == nil && t.isActive {
-			err = selection.RefuseGoodIn(t.defectFolderNames(ctx))
-		}
+		selection, err = t.labelImages(paths)
 	}
 	if err != nil {
 		return nil, err
 	}
+	upload.PrintFolders(t.remarks, selection, t.classes)
 	if err := u.Add(ctx, selection); err != nil {
 		return nil, err
 	}
 	upload.PrintAddition(t.remarks, &u.Sum)
 	uploaded := slices.DeleteFunc(u.Files, func(f upload.File) bool { return f.Item == "" })
+	if err := t.printLeft(ctx, paths, uploaded); err != nil {
+		return nil, err
+	}
 	switch {
 	case len(uploaded) == 0:
 		return nil, fmt.Errorf("%w: no image could be read: see the files that were left out", usage.Err)
@@ -86,22 +88,23 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.Fi
 	return uploaded, err
 }
 
-// defectFolderNames returns the names after which people name a folder of the product's bad parts. These are the defect
-// classes of its models, and its regions if it has several.
-func (t *teaching) defectFolderNames(ctx context.Context) (names []string) {
-	if t.recipe == nil {
-		return nil
+// labelImages finds out which of the images are good, and which are bad.
+func (t *teaching) labelImages(paths []string) (layout.Set, error) {
+	req := layout.Request{Paths: paths, Recursive: t.recursive}
+	if t.isNew() {
+		req.Assume = layout.AssumeGoodIfAlone
 	}
-	if regions := t.recipe.ToolRegions(""); len(regions) > 1 {
-		names = proto.MapSlice(regions, func(g inspection.Region) string { return g.Name })
+	set, err := t.labels.Read(req)
+	isTaughtAsGood := func(im layout.Image) bool { return !im.Bad && !im.Reserved }
+	if err == nil && t.isNew() && len(set.Images) > 0 && !slices.ContainsFunc(set.Images, isTaughtAsGood) {
+		upload.PrintFolders(t.remarks, set, false)
+		for _, line := range files.Summarize(set.Skipped) {
+			fmt.Fprintln(t.remarks, "Left out:", cli.OneLine(line))
+		}
+		return set, fmt.Errorf("%w: none of the images is a good part for teaching, so nothing was added: "+
+			"name a folder of good parts with --good", usage.Err)
 	}
-	for _, m := range t.recipe.Models() {
-		// A model that is yet to be taught has no classes. If the node has failed, the upload says so.
-		resp, _ := assayv1.NewModelServiceClient(t.conn).
-			GetModel(ctx, &assayv1.GetModelRequest{Name: m.Name, Version: m.Version})
-		names = append(names, resp.GetModel().GetLabels()...)
-	}
-	return names
+	return set, err
 }
 
 func (t *teaching) update(ctx context.Context, req *assayv1.UpdateTestItemsRequest) (changed bool, _ error) {
@@ -136,26 +139,11 @@ func (t *teaching) labelDefects(ctx context.Context, uploaded []upload.File) err
 	return nil
 }
 
-// classFolders returns the folder of each class, and writes the recipe of a new classifier. A single path contains the
-// folders, whereas several paths are the folders themselves, as the shell gives them for parts/*.
-func (t *teaching) classFolders(paths []string) (s upload.Selection, err error) {
-	if len(paths) == 1 {
-		if s, err = upload.Subfolders(paths[0]); err != nil {
-			return s, err
-		}
-	} else {
-		for _, path := range paths {
-			if info, err := os.Stat(path); err == nil && !info.IsDir() {
-				s.Skipped = append(s.Skipped, files.SkippedFile{Name: path, Reason: "not in the folder of a class"})
-			} else {
-				s.Folders = append(s.Folders, upload.Folder{Path: path})
-			}
-		}
-	}
-	var names []string
-	for i, f := range s.Folders {
-		s.Folders[i] = upload.Folder{Path: f.Path, Recursive: true}
-		names = append(names, filepath.Base(f.Path))
+// classFolders returns the images of each class, and writes the recipe of a new classifier.
+func (t *teaching) classFolders(paths []string) (layout.Set, error) {
+	s, names, err := layout.Classes(layout.Disk{}, paths)
+	if err != nil {
+		return s, upload.AsUsage(err)
 	}
 	if t.recipe == nil {
 		if err := t.writeClassifierRecipe(names); err != nil {

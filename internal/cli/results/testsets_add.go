@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	pb "google.golang.org/protobuf/proto"
@@ -14,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -23,17 +25,19 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 	var filter resultFlags
 	var all bool
 	var use string
+	var labels upload.Labels
 	header := &assayv1.TestFilesHeader{}
 	cmd := &cobra.Command{
-		Use:   "add SET [RESULT... | FOLDER]",
+		Use:   "add SET [RESULT... | FOLDER...]",
 		Short: "Add decided results or a folder of images to a test set",
 		Long: "Add images to a test set, which is created if needed. Images that you add are never dropped\n" +
 			"automatically. Give one of:\n\n" +
 			"  result ids   each needs an operator's individual decision, not a bulk decision\n" +
 			"  a filter     all decided results of the set's recipe that match the filter, or --all\n" +
-			"  a folder     with good/ and defect/; a folder in defect/ names a class\n\n" +
+			"  folders      of images, or single images\n\n" + upload.LabelsHelp + "\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 a named result or a file was left out.",
 		Example: "  assay testsets add cups:golden ./samples\n" +
+			"  assay testsets add cups --bad ./rejects\n" +
 			"  assay testsets add cups:lot-7 --lot LOT-7\n" +
 			"  assay testsets add cups 208f21b5ff2d93c47320dc96cf64a647",
 		Args: cli.Args(1, 10_000, "a test set, and result ids or a folder"),
@@ -48,9 +52,9 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			filtered := all || pb.Size(query) > 0
-			isFolder := len(args) == 2 && !resultID.MatchString(args[1])
+			isFolder := labels.AreGiven() || len(args) > 1 && !resultID.MatchString(args[1])
 			switch {
-			case filtered == (len(args) > 1):
+			case filtered == (len(args) > 1 || isFolder):
 				return fmt.Errorf("%w: give result ids, a folder, or a filter such as --lot or --all", usage.Err)
 			case !isFolder && header.GetView()+header.GetReference() != "":
 				return fmt.Errorf("%w: --view and --reference are for a folder: a result has its own", usage.Err)
@@ -61,10 +65,17 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 			case !isFolder:
 				req.Results = args[1:]
 			}
-			return addToTestSet(cmd.Context(), a, req, header, args[len(args)-1])
+			var images layout.Set
+			if isFolder {
+				if images, err = readFolders(a, &labels, header, args[1:]); err != nil {
+					return err
+				}
+			}
+			return addToTestSet(cmd.Context(), a, req, header, images)
 		},
 	}
 	filter.register(cmd)
+	labels.Register(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&all, "all", false, "all decided results of the set's recipe")
 	flags.StringVar(&use, "use", "", cli.UseHelp)
@@ -75,13 +86,13 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 }
 
 // addToTestSet adds images to a test set. If req has a filter or result IDs, the images come from those results.
-// Otherwise they are uploaded from folder. There is no timeout, because the node must copy every image.
+// Otherwise they are uploaded from `images`. There is no timeout, because the node must copy every image.
 func addToTestSet(
 	ctx context.Context,
 	a *cli.App,
 	req *assayv1.AddTestResultsRequest,
 	header *assayv1.TestFilesHeader,
-	folder string,
+	images layout.Set,
 ) error {
 	conn, err := a.Dial()
 	if err != nil {
@@ -95,7 +106,7 @@ func addToTestSet(
 	}
 	sum := &u.Sum
 	if req.GetFilter() == nil && len(req.GetResults()) == 0 {
-		err = uploadFolder(ctx, u, folder)
+		err = u.Add(ctx, images)
 	} else {
 		var resp *assayv1.AddTestResultsResponse
 		resp, err = u.Client.AddTestResults(ctx, req)
@@ -124,25 +135,27 @@ func printAddition(a *cli.App, sum *assayv1.TestSetAddition) error {
 	return printTestSets(a, sum.GetSet())
 }
 
-// uploadFolder adds the images in the subfolders good/ and defect/ of dir.
-func uploadFolder(ctx context.Context, u *upload.Uploader, dir string) error {
-	entries, err := os.ReadDir(dir)
+// readFolders labels the images under the paths, and prints the folders with their labels.
+func readFolders(a *cli.App, labels *upload.Labels, h *assayv1.TestFilesHeader, paths []string) (layout.Set, error) {
+	set, err := labels.Read(layout.Request{Paths: paths, Recursive: true})
 	if err != nil {
-		return fmt.Errorf("%w: %w: give result ids, or a folder", usage.Err, err)
+		return set, err
 	}
-	var s upload.Selection
-	for _, e := range entries {
-		switch path := filepath.Join(dir, e.Name()); e.Name() {
-		case "good":
-			s.Folders = append(s.Folders, upload.Folder{Path: path, Recursive: true})
-		case "defect":
-			s.Folders = append(s.Folders, upload.Folder{Path: path, Label: e.Name(), Recursive: true})
-		default:
-			s.Skipped = append(s.Skipped, files.SkipEntry(path, "it has no label: move it into good/ or defect/")...)
+	if len(set.Images) == 0 {
+		return set, fmt.Errorf("%w: no image was found: name a folder of images%s", usage.Err,
+			strings.Join(append([]string{""}, files.Summarize(set.Skipped)...), "\nLeft out: "))
+	}
+	// Only a recipe's own set knows uses. A stated use outweighs a folder's name, unless the folder has several splits.
+	isSplit := slices.ContainsFunc(set.Images, func(im layout.Image) bool { return !im.Reserved })
+	if strings.Contains(h.GetName(), ":") || h.GetUse() == assayv1.ImageUse_IMAGE_USE_TEACHING && !isSplit {
+		for i := range set.Images {
+			set.Images[i].Reserved = false
 		}
 	}
-	if len(s.Folders) == 0 {
-		return fmt.Errorf("%w: %s has neither good/ nor defect/: sort the images into these two", usage.Err, dir)
+	out := a.Out
+	if a.JSON {
+		out = os.Stderr
 	}
-	return u.Add(ctx, s)
+	upload.PrintFolders(out, set, false)
+	return set, nil
 }

@@ -1,208 +1,172 @@
 package upload
 
 import (
+	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
-	"os"
+	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
-// A Folder contains images that all have the same label.
-type Folder struct {
-	// Path is the path of the folder, or of a single image.
-	Path string
-	// Label is empty for good parts. For bad parts, it is a defect class or a generic word such as "defect".
-	Label string
-	// Recursive includes the images in the subfolders.
-	Recursive bool
+// LabelsHelp explains where the labels come from, for the help of a command.
+const LabelsHelp = `An image is good or bad only if one of these says so:
+
+  --good, --bad    name folders or files, and settle any layout
+  a folder's name  good, ok, pass or normal; defect, bad, ng or nok. Any other folder beside good/
+                   is a class of defects
+  annotations      a COCO file, YOLO's labels/, or masks as in ground_truth/. An image with a
+                   defect's box is bad, any other listed image is good, and the rest are left out
+
+Folders named val, valid or test are reserved for testing.`
+
+// Labels contains the flags --good and --bad of a command.
+type Labels struct {
+	Good, Bad []string
+	cmd       *cobra.Command
 }
 
-// A Selection contains the folders that are to be uploaded, and the remarks on the paths from which they were chosen.
-type Selection struct {
-	Folders  []Folder
-	Skipped  []files.SkippedFile
-	Warnings []string
+// Register adds the flags to cmd.
+func (l *Labels) Register(cmd *cobra.Command) {
+	l.cmd = cmd
+	cmd.Flags().
+		StringArrayVar(&l.Good, "good", nil, "a folder or an image of good parts, whatever its name (repeatable)")
+	cmd.Flags().StringArrayVar(&l.Bad, "bad", nil, "a folder or an image of bad parts, whatever its name (repeatable)")
 }
 
-// isUnnamedDefect reports whether name is a generic label, such as "bad" or "ng", rather than a defect class.
-func isUnnamedDefect(name string) bool {
-	return slices.Contains([]string{"defect", "defects", "defective", "bad", "ng", "nok"}, strings.ToLower(name))
-}
+// AreGiven reports whether one of the flags is set.
+func (l *Labels) AreGiven() bool { return len(l.Good)+len(l.Bad) > 0 }
 
-// folderOf returns the parent folder if path is a file, and path itself otherwise.
-func folderOf(path string) string {
-	if info, err := os.Stat(path); err == nil && !info.IsDir() {
-		return filepath.Dir(path)
+// Read labels the images under req.Paths and under the flags' paths. A refusal is a usage error, and ends with the
+// command that would work.
+func (l *Labels) Read(req layout.Request) (layout.Set, error) {
+	req.Good = l.Good
+	req.Bad = l.Bad
+	set, err := layout.Label(layout.Disk{}, req)
+	if unlabelled, ok := errors.AsType[*layout.UnlabelledError](err); ok {
+		return set, fmt.Errorf("%w: %w, so nothing was added. %s", usage.Err, err, l.remedy(unlabelled.Paths))
 	}
-	return path
+	return set, AsUsage(err)
 }
 
-// containsEntry reports whether the predicate `named` is true for the name of any entry in dir.
-func containsEntry(dir string, named func(string) bool) bool {
-	entries, _ := os.ReadDir(dir) // Ignore the error, because Uploader.Add reports unreadable paths later.
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return named(e.Name()) })
-}
-
-// Subfolders lists the subfolders of dir, and takes the name of each as the label of its images. Files directly in dir
-// have no label, and are skipped.
-func Subfolders(dir string) (s Selection, _ error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return s, fmt.Errorf("%w: %w: name a folder of images", usage.Err, err)
+// AsUsage turns a refusal of package layout into a usage error.
+func AsUsage(err error) error {
+	if !errors.Is(err, inspection.ErrInvalid) {
+		return err
 	}
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		switch info, err := os.Stat(path); { // unlike e.Info, Stat follows symlinks
-		case err != nil || !info.IsDir(), strings.HasPrefix(e.Name(), "."), files.IsMaskFolder(path):
-			s.Skipped = append(s.Skipped, files.SkipEntry(path, "it has no label: move it into a subfolder")...)
-		case models.IsGoodLabel(e.Name()):
-			s.Folders = append(s.Folders, Folder{Path: path})
-		default:
-			s.Folders = append(s.Folders, Folder{Path: path, Label: e.Name()})
+	return fmt.Errorf("%w: %s", usage.Err, strings.TrimPrefix(err.Error(), inspection.ErrInvalid.Error()+": "))
+}
+
+// remedy proposes commands that give the paths a label. It takes a path for good only if its name suggests that.
+func (l *Labels) remedy(paths []string) string {
+	isFile := func(path string) bool {
+		isDir, _ := layout.Disk{}.IsDir(path)
+		return !isDir
+	}
+	if len(paths) == 1 || !slices.ContainsFunc(paths, func(path string) bool { return !isFile(path) }) {
+		return fmt.Sprintf("Say what the images show.\nFor good parts:\n  %s\nFor bad parts:\n  %s",
+			l.command(paths, func(string) bool { return true }), l.command(paths, func(string) bool { return false }))
+	}
+	return "Give each folder --good or --bad. This command guesses from the names, so check it first:\n  " +
+		l.command(paths, layout.SeemsGood) +
+		"\nIf each folder shows one kind of part, teach a classifier with 'assay teach --classes' instead."
+}
+
+// command returns the running command, with --good or --bad for each of the paths.
+func (l *Labels) command(paths []string, isGood func(path string) bool) string {
+	words := []string{l.cmd.CommandPath()}
+	l.cmd.Flags().Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			switch {
+			case f.NoOptDefVal == "":
+				words = append(words, "--"+f.Name, Quote(value))
+			case f.NoOptDefVal == value:
+				words = append(words, "--"+f.Name)
+			default:
+				words = append(words, "--"+f.Name+"="+Quote(value))
+			}
+		}
+	})
+	var disk layout.Disk
+	for _, arg := range l.cmd.Flags().Args() {
+		isReplaced := slices.ContainsFunc(paths, func(path string) bool {
+			_, err := disk.IsDir(arg)
+			return err == nil && (disk.Abs(path) == disk.Abs(arg) || isFileIn(arg, disk.Abs(path)))
+		})
+		if !isReplaced {
+			words = append(words, Quote(arg))
 		}
 	}
-	return s, nil
-}
-
-// Label works out from the folders' names whether the images under each path show good or bad parts. An ambiguous
-// layout is an error, because a bad part that is labelled good would teach a model to pass its defect.
-func Label(paths []string, recursive bool) (all Selection, _ error) {
 	for _, path := range paths {
-		one, err := labelPath(path, paths, recursive)
-		if err != nil {
-			return all, err
-		}
-		all.Skipped = append(all.Skipped, one.Skipped...)
-		for _, f := range one.Folders {
-			f.Recursive = recursive || f.Label != "" // All subfolders of bad parts contain bad parts too.
-			if err := all.checkClassLikeFolders(f); err != nil {
-				return all, err
-			}
-			all.Folders = append(all.Folders, f)
-		}
+		words = append(words, map[bool]string{true: "--good", false: "--bad"}[isGood(path)], Quote(path))
 	}
-	return all, nil
+	return strings.Join(words, " ")
 }
 
-// labelPath labels one of the paths in `all`. A single file gets the label of its folder. The first matching rule
-// applies:
-//   - If path has a subfolder with a name such as "good" or "bad", each subfolder is one class.
-//   - If path itself has such a name, that name is the label.
-//   - If path lies directly in a folder with a name such as "bad", as defect/crack does, path is a defect class.
-//   - If a sibling folder good/ is also in `all`, path is a defect class. This happens when the shell expands parts/*.
-//   - Otherwise path contains good parts.
-func labelPath(path string, all []string, recursive bool) (s Selection, _ error) {
-	if _, err := os.Stat(path); err != nil {
-		return s, fmt.Errorf("%w: %w: name a folder or an image", usage.Err, err)
-	}
-	if len(all) > 1 && files.IsMaskFolder(path) {
-		return Selection{Skipped: files.SkipImages(path, files.IsAMask)}, nil
-	}
-	if containsEntry(path, models.IsGoodLabel) || containsEntry(path, isUnnamedDefect) {
-		return Subfolders(path)
-	}
-	dir, err := filepath.Abs(folderOf(path))
-	if err != nil {
-		return s, err
-	}
-	name := filepath.Base(dir)
-	isGoodBeside := func(other string) bool {
-		other, err := filepath.Abs(folderOf(other))
-		return err == nil && models.IsGoodLabel(filepath.Base(other)) && filepath.Dir(other) == filepath.Dir(dir)
-	}
-	besideGood := containsEntry(filepath.Dir(dir), models.IsGoodLabel)
-	switch {
-	case models.IsGoodLabel(name):
-	case isUnnamedDefect(name), isUnnamedDefect(filepath.Base(filepath.Dir(dir))),
-		besideGood && slices.ContainsFunc(all, isGoodBeside):
-		return Selection{Folders: []Folder{{Path: path, Label: name}}}, nil
-	case besideGood:
-		return s, fmt.Errorf("%w: %s lies beside a folder of good parts, so it may contain bad ones: "+
-			"if it does, give %s as the argument; otherwise move it into the good folder",
-			usage.Err, dir, filepath.Dir(dir))
-	}
-	if recursive {
-		err = refuseNestedLabels(path)
-	}
-	return Selection{Folders: []Folder{{Path: path}}}, err
+func isFileIn(path, dir string) bool {
+	isDir, _ := layout.Disk{}.IsDir(path)
+	return !isDir && filepath.Dir(layout.Disk{}.Abs(path)) == dir
 }
 
-// refuseNestedLabels keeps bad parts from being learned as good. It returns an error if root, a folder of good images,
-// has a subfolder whose name suggests bad parts, such as "defect".
-func refuseNestedLabels(root string) error {
-	listing, _ := files.List(root, true) // Uploader.Add reports a path that cannot be read.
-	folders := map[string]bool{}
-	for _, file := range listing.Images {
-		for folder := filepath.Dir(file); folder != "."; folder = filepath.Dir(folder) {
-			folders[filepath.Join(root, folder)] = true
-		}
+var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
+
+// Quote returns text as one word of a shell's command.
+func Quote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
 	}
-	for _, dir := range slices.Sorted(maps.Keys(folders)) {
-		name := filepath.Base(dir)
-		if isUnnamedDefect(name) || !models.IsGoodLabel(name) && containsEntry(filepath.Dir(dir), models.IsGoodLabel) {
-			return fmt.Errorf("%w: %s would be learned as good, and seems to contain bad parts: name %s itself",
-				usage.Err, dir, filepath.Dir(dir))
-		}
-	}
-	return nil
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// RefuseGoodIn returns an error if an image that is labelled good lies in a folder with one of the given names, such as
-// those of a model's defect classes. Such an image probably shows a bad part, unless its path also has a folder good/.
-func (s Selection) RefuseGoodIn(names []string) error {
-	for _, f := range s.Folders {
-		if f.Label != "" {
-			continue
+// PrintFolders prints each folder with its label and its number of images. A folder with annotations may have a line for
+// its good images and another for its bad ones. With `classes`, the label is the class of a classifier.
+func PrintFolders(out io.Writer, set layout.Set, classes bool) {
+	type row struct{ folder, label string }
+	var rows []row
+	images, boxes := map[row]int{}, map[row]int{}
+	for _, im := range set.Images {
+		r := row{im.Folder, "good"}
+		switch {
+		case classes:
+			r.label = "class " + im.Class
+		case im.Bad && im.Class != "":
+			r.label = "bad (" + im.Class + ")"
+		case im.Bad:
+			r.label = "bad"
 		}
-		root, err := filepath.Abs(folderOf(f.Path))
-		if err != nil {
-			return err
+		if im.Reserved {
+			r.label += ", reserved for testing"
 		}
-		dirs := []string{root}
-		if f.Recursive && folderOf(f.Path) == f.Path {
-			listing, _ := files.List(root, true) // Uploader.Add reports a path that cannot be read.
-			for _, file := range listing.Images {
-				dirs = append(dirs, filepath.Join(root, filepath.Dir(file)))
-			}
+		if images[r]++; images[r] == 1 {
+			rows = append(rows, r)
 		}
-		for _, dir := range dirs {
-			isInGood := slices.ContainsFunc(strings.Split(filepath.ToSlash(dir), "/"), models.IsGoodLabel)
-			if name := filepath.Base(dir); slices.Contains(names, name) && !isInGood {
-				return fmt.Errorf("%w: %s would be learned as good, but %s is a defect class or a region: "+
-					"name a folder that contains good/ or defect/", usage.Err, dir, name)
-			}
-		}
+		boxes[r] += len(im.Boxes)
 	}
-	return nil
-}
-
-// checkClassLikeFolders keeps a folder for each class from being learned as good parts by mistake. It returns an error
-// if f is labelled good and contains only such subfolders, and adds a warning if f has images to read.
-func (s *Selection) checkClassLikeFolders(f Folder) error {
-	sub, _ := Subfolders(f.Path) // A single image has no subfolders.
-	below := sub.Folders
-	if f.Label != "" || len(below) < inspection.MinSortClasses || models.IsGoodLabel(filepath.Base(f.Path)) {
-		return nil
+	if len(rows) == 0 {
+		return
 	}
-	found := fmt.Sprintf("%s has subfolders such as %s and %s", f.Path, below[0].Label, below[1].Label)
-	const remedy = "if each shows one kind of part or fault, teach a classifier with --classes"
-	listing, _ := files.List(f.Path, false)
-	switch {
-	case f.Recursive:
-		s.Warnings = append(s.Warnings, found+", and all are learned as GOOD: "+remedy)
-	case len(listing.Images) > 0, containsEntry(f.Path, func(name string) bool { return name == files.FramesCSV }):
-		s.Warnings = append(s.Warnings, found+": "+remedy)
-	default:
-		return fmt.Errorf("%w: %s, and none is named good: %s; otherwise, name only the folders of good parts",
-			usage.Err, found, remedy)
+	slices.SortFunc(
+		rows,
+		func(a, b row) int { return strings.Compare(a.folder+"\x00"+a.label, b.folder+"\x00"+b.label) },
+	)
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "FOLDER\tLABEL\tIMAGES\tBOXES")
+	for _, r := range rows {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", cli.OneLine(r.folder), cli.OneLine(r.label), images[r], boxes[r])
 	}
-	return nil
+	_ = w.Flush()
 }

@@ -7,21 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"google.golang.org/grpc"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -34,13 +32,11 @@ const (
 	maxBytes   = 256 << 20
 )
 
-// annotationsFile is the name of an optional COCO file that marks defects with boxes. The file belongs in a folder of
-// images of defective parts.
-const annotationsFile = "annotations.json"
-
 // A File is an image that was uploaded.
 type File struct {
-	// Label has the image's label and its name. The name starts with the name of the Folder, as in "good/1.png".
+	// Image is the image as package layout has read it.
+	Image layout.Image
+	// Label has the image's label and its name. The name starts with the name of a folder, as in "good/1.png".
 	Label *assayv1.LabelledFile
 	View  string
 	// Item is the ID of the image in the test set. It is empty if the node could not read the image.
@@ -66,132 +62,93 @@ type Uploader struct {
 	files, bytes int
 }
 
-// Add uploads the selected folders. It names the files that are left out in u.Sum.
-func (u *Uploader) Add(ctx context.Context, s Selection) error {
+// Add uploads the images of a set. It names the files that are left out in u.Sum.
+func (u *Uploader) Add(ctx context.Context, s layout.Set) error {
 	u.Sum.Rejected = files.Summarize(s.Skipped)
 	for _, warning := range s.Warnings {
 		u.Warn(warning)
 	}
-	// Bad parts go first, because the first label wins if two folders contain the same image.
-	folders := slices.Clone(s.Folders)
-	slices.SortStableFunc(folders, func(a, b Folder) int { return strings.Compare(b.Label, a.Label) })
-	for _, f := range folders {
-		if err := u.addFolder(ctx, f); err != nil {
+	sources, err := u.openTables(s.Images)
+	if err != nil {
+		return err
+	}
+	// The first label wins if two files have the same image, so bad parts go before good ones. Reserved images go
+	// last, because the node accepts them for a new product only after its images for teaching.
+	rank := map[[2]bool]int{{false, true}: 0, {false, false}: 1, {true, true}: 2, {true, false}: 3}
+	images := slices.SortedStableFunc(slices.Values(s.Images), func(a, b layout.Image) int {
+		return rank[[2]bool{a.Reserved, a.Bad}] - rank[[2]bool{b.Reserved, b.Bad}]
+	})
+	bar := cli.Progress(len(images), "uploading")
+	defer bar.Close()
+	for _, im := range images {
+		if err := u.addImage(ctx, im, sources[im.Table]); err != nil {
 			return err
 		}
+		_ = bar.Add(1)
 	}
 	return u.flush()
 }
 
-func (u *Uploader) reject(name string, why error) {
-	u.Sum.Rejected = append(u.Sum.Rejected, name+": "+why.Error())
+// openTables opens the folders that have a frames.csv, by their paths. It does so before anything is sent, so that a
+// faulty table adds nothing.
+func (u *Uploader) openTables(images []layout.Image) (map[string]*files.Folder, error) {
+	tables := map[string]*files.Folder{}
+	var unlisted []files.SkippedFile
+	for _, im := range images {
+		if im.Table != "" && tables[im.Table] == nil {
+			cfg := files.FolderConfig{Dir: im.Table, NoSerial: true, Levels: u.Levels, Warn: u.Warn}
+			folder, err := files.NewFolder(cfg)
+			if err != nil {
+				return nil, err
+			}
+			tables[im.Table] = folder
+		}
+		if im.Table != "" && tables[im.Table].Only(im.Path).Len() == 0 {
+			unlisted = append(unlisted, files.SkippedFile{Name: im.Name, Reason: files.NotInTable})
+		}
+	}
+	u.Sum.Rejected = append(u.Sum.Rejected, files.Summarize(unlisted)...)
+	return tables, nil
 }
 
-func (u *Uploader) addFolder(ctx context.Context, f Folder) error {
-	dir := folderOf(f.Path)
-	cfg := files.FolderConfig{Dir: dir, Recursive: f.Recursive, NoSerial: true, Levels: u.Levels, Warn: u.Warn}
-	if dir != f.Path {
-		cfg.Dir = ""
-		cfg.Files = []string{f.Path}
+// addImage sends an image once for each of its rows in `table`, or just once if table is nil.
+func (u *Uploader) addImage(ctx context.Context, im layout.Image, table *files.Folder) (err error) {
+	var rows *files.Folder
+	if table != nil {
+		rows = table.Only(im.Path)
+	} else {
+		rows, err = files.NewFolder(
+			files.FolderConfig{Files: []string{im.Path}, NoSerial: true, Levels: u.Levels, Warn: u.Warn},
+		)
 	}
-	folder, err := files.NewFolder(cfg)
-	if errors.Is(err, inspection.ErrNotFound) {
-		u.reject(f.Path, err)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = folder.Close() }()
-	var marked map[string]annotation
-	if f.Label != "" {
-		if marked, err = u.readAnnotations(dir); err != nil {
-			return err
+	for i := 0; err == nil && i < rows.Len(); i++ {
+		var read camera.Acquisition
+		if read, err = rows.Next(ctx); err == nil {
+			if err := u.send(ctx, im, read.Frame); err != nil {
+				return err
+			}
 		}
 	}
-	var skipped []files.SkippedFile
-	for _, s := range folder.Skipped() {
-		if s.Name != annotationsFile || marked == nil {
-			skipped = append(skipped, files.SkippedFile{Name: filepath.Join(dir, s.Name), Reason: s.Reason})
-		}
+	if err != nil && ctx.Err() == nil {
+		u.Sum.Rejected = append(u.Sum.Rejected, im.Folder+": "+err.Error())
 	}
-	u.Sum.Rejected = append(u.Sum.Rejected, files.Summarize(skipped)...)
-
-	bar := cli.Progress(folder.Len(), "uploading "+f.Path)
-	defer bar.Close()
-	for range folder.Len() {
-		image, err := folder.Next(ctx)
-		_ = bar.Add(1)
-		if err != nil && ctx.Err() == nil {
-			u.reject(f.Path, err)
-			continue
-		}
-		if cfg.Dir == "" {
-			image.Name = filepath.Base(image.Name)
-		}
-		file := labelFile(f.Label, image.Name, marked[filepath.Join(dir, image.Name)])
-		file.Name = path.Join(filepath.Base(dir), image.Name)
-		file.Serial = image.Frame.Serial
-		if err := cmp.Or(err, u.send(ctx, file, image.Frame)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return ctx.Err()
 }
 
-// labelFile labels the image that has the given name within a Folder. If the folder's label is a generic word, a
-// subfolder names the defect class, as in defect/crack/1.png, or else the annotation does.
-func labelFile(label, name string, marked annotation) *assayv1.LabelledFile {
-	f := &assayv1.LabelledFile{Defective: label != "", Class: label, Boxes: marked.boxes}
-	if isUnnamedDefect(label) {
-		f.Class = marked.class
-		if subfolder, _, nested := strings.Cut(name, "/"); nested {
-			f.Class = subfolder
-		}
+func (u *Uploader) send(ctx context.Context, im layout.Image, frame inspection.Frame) (err error) {
+	f := im.Labelled()
+	f.Serial = frame.Serial
+	f.Name = strings.ToValidUTF8(f.GetName(), "?")
+	if utf8.ValidString(im.Path) {
+		f.Path = im.Path
 	}
-	return f
-}
-
-// An annotation marks the defects of one image.
-type annotation struct {
-	boxes []*assayv1.Box
-	class string // class is set if all boxes have the same category.
-}
-
-// readAnnotations reads the COCO file in dir, and returns its annotations by the path of the image. The result is nil
-// if there is no such file.
-func (u *Uploader) readAnnotations(dir string) (map[string]annotation, error) {
-	file := filepath.Join(dir, annotationsFile)
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	set, err := eval.ReadCOCO(file)
-	if err != nil {
-		return nil, err
-	}
-	for _, note := range set.Notes {
-		u.Warn(file + ": " + note)
-	}
-	marked := map[string]annotation{}
-	for _, truth := range set.Truths {
-		name := filepath.Join(set.Dir, set.Images[truth.Image].File)
-		a, known := marked[name]
-		if !known && !isUnnamedDefect(truth.Class) {
-			a.class = truth.Class
-		} else if a.class != truth.Class {
-			a.class = ""
-		}
-		a.boxes = append(a.boxes, proto.FromBox(truth.Box))
-		marked[name] = a
-	}
-	return marked, nil
-}
-
-func (u *Uploader) send(ctx context.Context, f *assayv1.LabelledFile, frame inspection.Frame) (err error) {
 	// Copy the header, because the folder's frames.csv file may set a different view or template for each image.
 	header := pb.CloneOf(u.Header)
-	header.View = cmp.Or(frame.View, header.GetView())
-	header.Reference = cmp.Or(frame.Reference, header.GetReference())
+	header.View = cmp.Or(frame.View, im.View, header.GetView())
+	header.Reference = cmp.Or(frame.Reference, im.Reference, header.GetReference())
+	if im.Reserved {
+		header.Use = assayv1.ImageUse_IMAGE_USE_TESTING
+	}
 	var messages []*assayv1.AddTestFilesRequest
 	if !pb.Equal(header, u.sent) || u.files == maxFiles || u.bytes > maxBytes {
 		if err := u.flush(); err != nil {
@@ -206,7 +163,7 @@ func (u *Uploader) send(ctx context.Context, f *assayv1.LabelledFile, frame insp
 		})
 	}
 	u.files++
-	u.Files = append(u.Files, File{Label: f, View: header.GetView()})
+	u.Files = append(u.Files, File{Image: im, Label: f, View: header.GetView()})
 	u.bytes += frame.Image.Data.Len()
 	messages = append(messages, &assayv1.AddTestFilesRequest{
 		Message: &assayv1.AddTestFilesRequest_File{File: proto.FromLabelledImage(f, frame.Image)},

@@ -13,9 +13,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -65,86 +67,74 @@ func writeTree(t *testing.T, tree map[string]string) string {
 	return dir
 }
 
-// The folder of an image determines whether it is labelled good or bad. If a bad part were labelled good, a model would
-// learn to pass its defect.
-func TestFoldersAreLabels(t *testing.T) {
-	dir := writeTree(t, map[string]string{
-		"good/a.png": "", "defect/a.png": "", "defect/b.png": "", "crack/a.png": "", "loose.png": "",
+// run parses a command line, and labels its paths for a product that exists.
+func run(line string) (set layout.Set, _ error) {
+	var labels Labels
+	cmd := &cobra.Command{Use: "teach", SilenceErrors: true, SilenceUsage: true}
+	cmd.RunE = func(_ *cobra.Command, paths []string) (err error) {
+		set, err = labels.Read(layout.Request{Paths: paths})
+		return err
+	}
+	cmd.Flags().String("name", "", "")
+	cmd.Flags().Bool("release", false, "")
+	labels.Register(cmd)
+	cmd.SetArgs(strings.Fields(line))
+	err := cmd.Execute()
+	return set, err
+}
+
+func TestBadImagesAreSentFirstAndReservedImagesLast(t *testing.T) {
+	t.Chdir(writeTree(t, map[string]string{
+		"good/a.png": "", "defect/b.png": "", "crack/a.png": "", "crack/no-row.png": "", "val/defect/a.png": "",
 		"crack/frames.csv": "file,serial,view\na.png,S1,top\n",
-		"defect/" + annotationsFile: `{"images": [{"id": 1, "file_name": "b.png"}],
+		"defect/annotations.json": `{"images": [{"id": 1, "file_name": "b.png"}],
 			"categories": [{"id": 1, "name": "pit"}],
 			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [1, 2, 3, 4]}]}`,
-	})
-	for _, doubtful := range []string{dir + "/crack", dir + "/crack/a.png", filepath.Dir(dir), dir + "/missing"} {
-		if got, err := Label([]string{doubtful}, true); !errors.Is(err, usage.Err) {
-			t.Errorf("%s: got %v and %v, want a usage error", doubtful, got, err)
-		}
+	}))
+	set, err := run(".")
+	u := &Uploader{Client: fakeNode{}, Header: &assayv1.TestFilesHeader{}, Warn: func(w string) { t.Error(w) }}
+	if err := errors.Join(err, u.Add(t.Context(), set)); err != nil {
+		t.Fatal(err)
 	}
-	single, _ := filepath.Glob(dir + "/*/*.png")
-	for _, paths := range [][]string{{dir}, {dir + "/good", dir + "/defect/", dir + "/crack"}, single} {
-		selection, err := Label(paths, true)
-		u := &Uploader{Client: fakeNode{}, Header: &assayv1.TestFilesHeader{}, Warn: func(w string) { t.Error(w) }}
-		if err := errors.Join(err, u.Add(t.Context(), selection)); err != nil {
-			t.Fatal(err)
-		}
-		var got []string
-		for _, f := range u.Files {
-			l := f.Label
-			got = append(got, fmt.Sprintf("%s %t %q %d", f.Item, l.GetDefective(), l.GetClass(), len(l.GetBoxes())))
-		}
-		// The good image comes last, because the first label wins if the images are the same.
-		want := []string{
-			`defect/a.png true "" 0`,
-			`defect/b.png true "pit" 1`,
-			`crack/a.png true "crack" 0`,
-			`good/a.png false "" 0`,
-		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("%v: got %q, want %q", paths, got, want)
-		}
-		if len(paths) > 1 {
-			continue
-		}
-		if crack := u.Files[2]; crack.Label.GetSerial() != "S1" || crack.View != "top" {
-			t.Errorf("got %v, want the serial and the view from frames.csv", crack)
-		}
-		if rejected := u.Sum.GetRejected(); len(rejected) != 1 || !strings.Contains(rejected[0], "loose.png") {
-			t.Errorf("left out %q, want only the image without a label", rejected)
-		}
+	var got []string
+	for _, f := range u.Files {
+		l := f.Label
+		got = append(got, fmt.Sprintf("%s %t %q %d %s%s", f.Item, l.GetDefective(), l.GetClass(), len(l.GetBoxes()),
+			l.GetSerial(), f.View))
+	}
+	want := []string{
+		`crack/a.png true "crack" 0 S1top`,
+		`defect/b.png true "pit" 1 `,
+		`good/a.png false "" 0 `,
+		`val/defect/a.png true "" 0 `,
+	}
+	if !slices.Equal(got, want) || u.sent.GetUse() != assayv1.ImageUse_IMAGE_USE_TESTING {
+		t.Errorf("got %q with the last header %v, want %q", got, u.sent, want)
+	}
+	if rejected := u.Sum.GetRejected(); len(rejected) != 1 || !strings.Contains(rejected[0], "no-row.png") {
+		t.Errorf("left out %q, want only the image that frames.csv lacks", rejected)
 	}
 }
 
-func TestFolderOfOneDefectClassIsNotLearnedAsGood(t *testing.T) {
-	dir := writeTree(t, map[string]string{
-		"a/crack/1.png": "", "b/defect/crack/1.png": "", "c/good/left/1.png": "", "d/monday/1.png": "",
-	})
-	for path, isRefused := range map[string]bool{
-		"a":              true,
-		"a/crack":        true,
-		"a/crack/1.png":  true,
-		"b/defect/crack": false,
-		"c/good/left":    false,
-		"d/monday":       false,
+func TestARefusalEndsWithCommandsThatWork(t *testing.T) {
+	t.Chdir(writeTree(t, map[string]string{
+		"train/ok_front/a.png": "", "train/def_front/b.png": "", "rejects/a.png": "", "rejects/b.png": "",
+		"rejects/c.png": "", "p/normal/a.png": "", "p/normal_test/b.png": "",
+	}))
+	for args, want := range map[string]string{
+		"--name x --release train/def_front train/ok_front": "--name x --release --bad train/def_front --good train/ok_front",
+		"train":                       "train --bad train/def_front --good train/ok_front",
+		"rejects/":                    "--bad rejects",
+		"rejects/a.png rejects/b.png": "--bad rejects/a.png --bad rejects/b.png",
+		"rejects/a.png rejects/b.png rejects/c.png": "--bad rejects",
+		"p": "p --good p/normal_test",
 	} {
-		selection, err := Label([]string{filepath.Join(dir, path)}, true)
-		if err != nil {
-			t.Fatalf("%s: %v", path, err)
+		_, err := run(args)
+		if !errors.Is(err, usage.Err) || !strings.Contains(err.Error()+"\n", "  teach "+want+"\n") {
+			t.Errorf("%s: got %v, want a refusal with the command: teach %s", args, err, want)
 		}
-		if err := selection.RefuseGoodIn([]string{"crack", "left"}); errors.Is(err, usage.Err) != isRefused {
-			t.Errorf("%s: got %v, want a refusal: %t", path, err, isRefused)
+		if _, err := run(want); err != nil {
+			t.Errorf("%s: %v", want, err)
 		}
-		if isBad := selection.Folders[0].Label != ""; isBad != strings.Contains(path, "defect") {
-			t.Errorf("%s: got the label %q", path, selection.Folders[0].Label)
-		}
-	}
-}
-
-func TestFoldersOfClassesAreNotLearnedAsGoodUnnoticed(t *testing.T) {
-	dir := writeTree(t, map[string]string{"red/a.png": "", "green/a.png": ""})
-	if _, err := Label([]string{dir}, false); !errors.Is(err, usage.Err) {
-		t.Errorf("got %v, want a usage error", err)
-	}
-	if got, err := Label([]string{dir}, true); err != nil || len(got.Warnings) != 1 {
-		t.Errorf("with subfolders included: got %v and %v, want a warning", got, err)
 	}
 }

@@ -64,6 +64,8 @@ type testItem struct {
 	Expiry     string                  `json:"expiry,omitempty"`
 	Use        inspection.ImageUse     `json:"use,omitempty"`
 	PartSerial string                  `json:"part_serial,omitempty"`
+	// Decision is true if an operator has given the label, and no engineer has chosen or changed the image.
+	Decision bool `json:"decision,omitempty"`
 }
 
 func (it testItem) path() string { return fmt.Sprintf("test-set/%s.%s", it.ID, it.Image.Format) }
@@ -88,6 +90,7 @@ func fromItem(it inspection.TestItem) testItem {
 		Expiry:     it.Frame.Expiry,
 		Use:        it.Use,
 		PartSerial: it.Serial,
+		Decision:   it.FromProduction() && !it.Pinned,
 	}
 }
 
@@ -95,8 +98,14 @@ func (it testItem) toItem() inspection.TestItem {
 	frame := inspection.Frame{View: it.View, Reference: it.Reference, Serial: it.Serial, Lot: it.Lot}
 	frame.LocalTime = it.LocalTime
 	frame.Expiry = it.Expiry
+	var result inspection.ResultID
+	if it.File == "" {
+		result = inspection.ResultID(it.ID)
+	}
 	return inspection.TestItem{
 		ID:      it.ID,
+		Result:  result,
+		Pinned:  !it.Decision,
 		Kind:    it.Kind,
 		File:    it.File,
 		Class:   it.Class,

@@ -1,6 +1,7 @@
 package testset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,12 @@ import (
 	"net/http"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -41,7 +44,8 @@ func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesRes
 }
 
 // handleAddFiles adds uploaded images to a test set. The request is a multipart form with the fields of
-// TestFilesHeader. The form fields "good" and "defect" contain the image files.
+// TestFilesHeader. The form fields "good" and "defect" contain the image files. A field "next" may precede a
+// file, with a LabelledFile in JSON that gives the name, the class and the boxes of that file.
 func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assayv1.AddTestFilesResponse, error) {
 	form, err := r.MultipartReader()
 	if err != nil || r.URL.RawQuery != "" {
@@ -58,6 +62,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
 	var use, serial string
 	var labelled bool
+	next := &assayv1.LabelledFile{}
 	texts := map[string]*string{
 		"use":       &use,
 		"serial":    &serial,
@@ -85,7 +90,10 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 		case part.FormName() == "good", part.FormName() == "defect", part.FormName() == "unlabelled":
 			h.Unlabelled = h.GetUnlabelled() || part.FormName() == "unlabelled"
 			labelled = labelled || part.FormName() != "unlabelled"
-			err = s.spoolPart(upload, part)
+			err = s.spoolPart(upload, part, next)
+			next.Reset()
+		case part.FormName() == "next":
+			err = readNextLabel(part, next)
 		case texts[part.FormName()] != nil:
 			var text []byte
 			text, err = io.ReadAll(io.LimitReader(part, api.MaxAuthorText+1))
@@ -94,7 +102,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 		default:
 			err = fmt.Errorf(
 				"%w: field %.40q: use good, defect or unlabelled for files, "+
-					"and use, serial, view, reference, by, reason once",
+					"next before a file, and use, serial, view, reference, by, reason once",
 				inspection.ErrInvalid,
 				part.FormName(),
 			)
@@ -105,10 +113,21 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	}
 }
 
-func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part) error {
+func readNextLabel(part io.Reader, label *assayv1.LabelledFile) error {
+	const maxBytes = 64 << 10
+	text, err := io.ReadAll(io.LimitReader(part, maxBytes))
+	if err = cmp.Or(err, protojson.Unmarshal(text, label)); err != nil {
+		return fmt.Errorf("%w: field next: %w", inspection.ErrInvalid, err)
+	}
+	return nil
+}
+
+func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part, label *assayv1.LabelledFile) error {
 	f := &assayv1.LabelledFile{
-		Name:      part.FileName(),
+		Name:      cmp.Or(label.GetName(), part.FileName()),
 		Defective: part.FormName() == "defect",
+		Class:     label.GetClass(),
+		Boxes:     label.GetBoxes(),
 	}
 	if err := upload.Begin(f); err != nil {
 		return err
@@ -120,6 +139,13 @@ func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part) error 
 	return err
 }
 
+// accompaniesTeaching reports whether a change reserves images for testing in a set that has images for teaching.
+func (s handlers) accompaniesTeaching(ctx context.Context, c Change) bool {
+	forTeaching := selectTestSummaries("test_set = $1 AND used_for = $2 LIMIT 1", c.Set, string(inspection.UseTeaching))
+	found, err := store.ReadFirst(ctx, s.sets.store.DB().Queries, forTeaching)
+	return c.Use == inspection.UseTesting && err == nil && found.ID != ""
+}
+
 func (s handlers) addFiles(
 	ctx context.Context,
 	h *assayv1.TestFilesHeader,
@@ -129,7 +155,8 @@ func (s handlers) addFiles(
 	c, err := testSetChange(ctx, h, 0)
 	c.Use = inspection.ImageUse(use)
 	c.Unlabelled = h.GetUnlabelled()
-	if c.Use != inspection.UseTeaching { // A new product is taught from its images, so they come before its recipe.
+	if c.Use != inspection.UseTeaching &&
+		!s.accompaniesTeaching(ctx, c) { // A new product's images come before its recipe.
 		err = errors.Join(err, s.checkRecipeOrDraft(ctx, c.Set))
 	}
 	if err != nil {

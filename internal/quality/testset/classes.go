@@ -168,4 +168,5 @@ type decidedColumn struct {
 	inspection.DecidedCalls
 	Classes  []inspection.ClassLabel `json:"classes,omitempty"`
 	Proposed []inspection.ClassLabel `json:"proposed,omitempty"`
+	Paths    []string                `json:"paths,omitempty"`
 }

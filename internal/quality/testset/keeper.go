@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/models"
 )
 
 // ReleaseRules provides the recipe settings that affect test sets. catalog.Catalog implements it. Its methods are
@@ -33,10 +34,16 @@ type Keeper struct {
 	// isSharedSerial is nil until SetSharedSerials is called.
 	isSharedSerial atomic.Pointer[func(inspection.FrameKey, string) bool]
 	collector      collector
+	// models is nil until SetModels is called.
+	models atomic.Pointer[func() []models.Entry]
 }
 
 // SetReleaseRules sets the release rules. They cannot be passed at construction, because r itself depends on the store.
 func (k *Keeper) SetReleaseRules(r ReleaseRules) { k.rules.Store(&r) }
+
+// SetModels sets the function that lists the model versions, whose learned decisions are not evicted. The function
+// must not access the database.
+func (k *Keeper) SetModels(list func() []models.Entry) { k.models.Store(&list) }
 
 // Predecessors calls ReleaseRules.Predecessors. It returns nil if no rules are set.
 func (k *Keeper) Predecessors(recipe string) []string {

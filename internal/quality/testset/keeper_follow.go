@@ -135,7 +135,7 @@ func priority(it inspection.TestItem) int64 {
 
 // limitOwnSet evicts items from a recipe's automatically collected test set until each kind of item is within
 // k.OwnLimit. It records how many it evicted. Items whose image is lost are counted separately, so that they do not
-// displace usable items.
+// displace usable items. Learned items stay, so a set may exceed the limit by as many items as its models have learned.
 func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 	const beyond = `(SELECT id, kind, image_state, row_number() OVER w AS place, sum(image_size) OVER w AS bytes
 			FROM test_items WHERE test_set = $1 AND pinned = 0
@@ -145,6 +145,9 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 	excess, err := store.SelectRows(func(it *inspection.TestItem) []store.Column {
 		return []store.Column{{"id", &it.ID}, {"kind", &it.Kind}}
 	}, beyond, set, limit.Items, limit.Bytes).All(t.Context(), t)
+	if err == nil && len(excess) > 0 {
+		excess, err = k.withoutLearned(t, excess)
+	}
 	if err != nil {
 		return err
 	}

@@ -204,6 +204,9 @@ func (s *Service) AddFiles(
 		it.File = cmp.Or(f.Name, it.ID)
 		it.Use = c.Use
 		it.Serial = f.Serial
+		if f.Path != "" {
+			it.Paths = []string{f.Path}
+		}
 		ids[i] = it.ID
 		if c.Unlabelled {
 			it.Kind = inspection.TestUndecided
@@ -246,6 +249,7 @@ func withOtherUse(added, stored []inspection.TestItem) (names []string) {
 //
 // An item without an ID gets one from its image's hash. Other items keep their IDs, which show whether they were
 // uploaded or came from production. That matters because only uploaded defects count as an unbiased test.
+// An item from production that is not Pinned stays an operator's decision.
 func (s *Service) AddItems(
 	ctx context.Context,
 	c Change,
@@ -263,6 +267,7 @@ func (s *Service) AddItems(
 		return Addition{}, err
 	}
 	items = slices.Clone(items)
+	c.decisions = map[string]bool{}
 	for i := range items {
 		im, err := image(i)
 		if err == nil {
@@ -272,6 +277,7 @@ func (s *Service) AddItems(
 			return Addition{}, fmt.Errorf("%s: %w", items[i].Name(), err)
 		}
 		items[i].ID = cmp.Or(items[i].ID, items[i].Image.SHA256[:32])
+		c.decisions[items[i].ID] = items[i].FromProduction() && !items[i].Pinned
 	}
 	return s.store.AddTestFiles(ctx, c, items)
 }

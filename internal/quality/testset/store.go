@@ -80,6 +80,7 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 		r.Decided = decided.DecidedCalls
 		r.Classes = decided.Classes
 		r.Proposed = decided.Proposed
+		r.Paths = decided.Paths
 		return r, err
 	}
 	return q
@@ -209,7 +210,12 @@ func (s SQLStore) AddTestFiles(
 	if err != nil {
 		return out, err
 	}
-	err = s.DB().Transact(ctx, func(t *store.Tx) error { return pinTestItems(t, c, files, &out) })
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		if err := pinTestItems(t, c, files, &out); err != nil {
+			return err
+		}
+		return addPaths(t, c.Set, files)
+	})
 	return out, err
 }
 
@@ -245,7 +251,7 @@ func pinTestItems(
 	}
 	var changed []inspection.TestItem
 	for _, it := range items {
-		it.Pinned = true
+		it.Pinned = !c.decisions[it.ID]
 		it.Frame.Recipe = inspection.TestSetRecipe(c.Set)
 		it.By = c.By
 		it.At = t.WallClock()
@@ -364,7 +370,7 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 
 // labelColumns returns the columns that a disposition can change.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
-	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes, it.Proposed})
+	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes, it.Proposed, it.Paths})
 	if err != nil {
 		return nil, err
 	}

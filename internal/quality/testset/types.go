@@ -98,5 +98,7 @@ type Change struct {
 	Use        inspection.ImageUse // the use of the files that Service.AddFiles adds
 	Unlabelled bool                // Unlabelled makes Service.AddFiles add the files without a label.
 
-	excluded []inspection.TestItem // the images that the change takes out of a release rule's counts
+	// decisions has the IDs of the imported items that stay operators' decisions, instead of being pinned.
+	decisions map[string]bool
+	excluded  []inspection.TestItem // the images that the change takes out of a release rule's counts
 }

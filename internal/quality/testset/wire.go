@@ -49,6 +49,7 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 		Class:     it.Class,
 		Boxes:     proto.MapSlice(it.Boxes, proto.FromBox),
 		Pinned:    it.Pinned,
+		Paths:     it.Paths,
 		Classes:   proto.MapSlice(it.Classes, fromClassLabel),
 		By:        it.By,
 		At:        proto.FromTime(it.At),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
@@ -103,6 +104,10 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 	); err != nil {
 		return err
 	}
+	if len(f.GetPath()) > maxPathBytes || strings.ContainsRune(f.GetPath(), 0) {
+		return fmt.Errorf("%w: the path of %.80q is not valid: give at most %d bytes, or none",
+			inspection.ErrInvalid, f.GetName(), maxPathBytes)
+	}
 	im := inspection.Image{
 		Format:      proto.ToImageFormat(f.GetFormat()),
 		PixelFormat: inspection.PixelFormat(f.GetPixelFormat()),
@@ -122,6 +127,7 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 		Defective: f.GetDefective(),
 		Class:     f.GetClass(),
 		Serial:    f.GetSerial(),
+		Path:      f.GetPath(),
 		Read: func() (inspection.Image, error) {
 			if im.Format == inspection.FormatUnknown {
 				return formats.File{Read: readBytes, MaxBytes: u.maxImageBytes}.Image()
@@ -140,3 +146,6 @@ func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
 	u.Files = append(u.Files, file)
 	return nil
 }
+
+// maxPathBytes is the longest path that Linux allows.
+const maxPathBytes = 4096

@@ -272,6 +272,10 @@ func (l *labeller) addLabelled(im *Image, f finding) error {
 		l.warn("%s is a class of defects, because it lies beside a folder of good parts, so even its images without a "+
 			"box are labelled bad", l.show(f.folder))
 	}
+	if len(defects) > maxBoxes {
+		return invalid("%s marks %d defects in %s, and the collection takes at most %d: join neighbouring boxes",
+			im.Annotation, len(defects), l.show(im.Path), maxBoxes)
+	}
 	im.Boxes = defects
 	im.Bad = f.truth == bad || len(defects) > 0
 	im.Class = f.class

@@ -14,6 +14,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // A Box is an annotated object or defect, in px of the upright image. It lies within the image.
@@ -45,6 +47,16 @@ type Image struct {
 	Class string // Class is the defect's class, and may be empty. For Classes, it is the name of the class's folder.
 
 	arg *argument
+}
+
+// Labelled returns the image's name, label and boxes as the API takes them.
+func (im Image) Labelled() *assayv1.LabelledFile {
+	f := &assayv1.LabelledFile{Name: im.Name, Defective: im.Bad}
+	if im.Bad {
+		f.Class = im.Class
+		f.Boxes = proto.MapSlice(im.Boxes, func(b Box) *assayv1.Box { return proto.FromBox(b.Box) })
+	}
+	return f
 }
 
 // A Set contains the images under some paths.

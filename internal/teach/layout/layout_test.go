@@ -333,8 +333,8 @@ func TestASpeckledMaskGivesFewBoxesThatCoverIt(t *testing.T) {
 		specks = append(specks, image.Rect(0, 0, 1, 1).Add(image.Pt(i%20*5, i/20*5)))
 	}
 	set, err := Read(photos("p/a.png").with("p/a_mask.png", maskOf(100, specks...)).sources(t)[0], "p")
-	if err != nil || len(set.Images[0].Boxes) > maxMaskBoxes {
-		t.Fatalf("got %+v and %v, want at most %d boxes", set, err, maxMaskBoxes)
+	if err != nil || len(set.Images[0].Boxes) > maxBoxes {
+		t.Fatalf("got %+v and %v, want at most %d boxes", set, err, maxBoxes)
 	}
 	for _, s := range specks {
 		centre := inspection.Point{X: float64(s.Min.X) + 0.5, Y: float64(s.Min.Y) + 0.5}

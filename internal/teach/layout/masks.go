@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach/eval"
 )
 
-// maxMaskBoxes is the number of boxes that the collection takes for one image.
-const maxMaskBoxes = 32
+// maxBoxes is the number of defects that the collection takes for one image.
+const maxBoxes = 32
 
 // readMasks gives each image the boxes around the marked areas of its masks. A black mask lists an image without a box.
 func (r *reader) readMasks() error {
@@ -164,9 +164,9 @@ func clearArea(marked []bool, size, start image.Point) (bounds image.Rectangle) 
 	return bounds
 }
 
-// joinSpecks joins the boxes that begin in the same cell of a grid, whose cells grow until at most maxMaskBoxes remain.
+// joinSpecks joins the boxes that begin in the same cell of a grid, whose cells grow until at most maxBoxes remain.
 func joinSpecks(boxes []Box) []Box {
-	for cell := 8.0; len(boxes) > maxMaskBoxes; cell *= 2 {
+	for cell := 8.0; len(boxes) > maxBoxes; cell *= 2 {
 		joined := map[int]Box{}
 		for _, b := range boxes {
 			key := int(b.Y1/cell)<<24 + int(b.X1/cell)

@@ -75,7 +75,7 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg train.Config, image
 			return out, err
 		}
 	}
-	out.Files, out.Training, err = m.Version(ctx, cfg, models.Training{}, origins)
+	out.Files, out.Training, err = m.Version(ctx, cfg, models.Training{Side: t.Side}, origins)
 	return out, err
 }
 

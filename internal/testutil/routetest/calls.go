@@ -92,6 +92,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/recipes/import", "/assay.v1.ProductArchiveService/PreviewProductExport",
 	"/assay.v1.CollectionService/TeachCollection", "/assay.v1.CollectionService/TryCollectionImage",
 	"POST /v1/collections/{recipe}/teach", "/assay.v1.CollectionService/WidenLimits",
+	"/assay.v1.CollectionService/LabelFolders",
 	"/assay.v1.AddonService/InstallAddon", "POST /v1/addons",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay",

@@ -2368,6 +2368,195 @@ func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
 }
 
+type LabelFoldersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 20,000 files.
+	Files []*FolderFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
+	// The images of which neither a folder's name nor an annotation says anything are bad, instead of good.
+	Defective     bool `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelFoldersRequest) Reset() {
+	*x = LabelFoldersRequest{}
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelFoldersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelFoldersRequest) ProtoMessage() {}
+
+func (x *LabelFoldersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelFoldersRequest.ProtoReflect.Descriptor instead.
+func (*LabelFoldersRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *LabelFoldersRequest) GetFiles() []*FolderFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *LabelFoldersRequest) GetDefective() bool {
+	if x != nil {
+		return x.Defective
+	}
+	return false
+}
+
+// An image of a part, or another file that lies among such images.
+type FolderFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The file's relative path, such as parts/train/1.png.
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// The size of an upright image, in px. It is needed only if there are annotations.
+	Width  uint32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
+	Height uint32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
+	// The content of a mask or of an annotation file, compressed with gzip. It is empty for an image of a part.
+	Gzip          []byte `protobuf:"bytes,4,opt,name=gzip,proto3" json:"gzip,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FolderFile) Reset() {
+	*x = FolderFile{}
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FolderFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FolderFile) ProtoMessage() {}
+
+func (x *FolderFile) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FolderFile.ProtoReflect.Descriptor instead.
+func (*FolderFile) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *FolderFile) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *FolderFile) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *FolderFile) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *FolderFile) GetGzip() []byte {
+	if x != nil {
+		return x.Gzip
+	}
+	return nil
+}
+
+type LabelFoldersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The images for teaching. Each one's path is that of the request.
+	Images []*LabelledFile `protobuf:"bytes,1,rep,name=images,proto3" json:"images,omitempty"`
+	// The images in folders such as val or test, which are reserved for testing.
+	Reserved []*LabelledFile `protobuf:"bytes,2,rep,name=reserved,proto3" json:"reserved,omitempty"`
+	// Warnings, and a sentence on the files that are left out for each reason.
+	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelFoldersResponse) Reset() {
+	*x = LabelFoldersResponse{}
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelFoldersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelFoldersResponse) ProtoMessage() {}
+
+func (x *LabelFoldersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelFoldersResponse.ProtoReflect.Descriptor instead.
+func (*LabelFoldersResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *LabelFoldersResponse) GetImages() []*LabelledFile {
+	if x != nil {
+		return x.Images
+	}
+	return nil
+}
+
+func (x *LabelFoldersResponse) GetReserved() []*LabelledFile {
+	if x != nil {
+		return x.Reserved
+	}
+	return nil
+}
+
+func (x *LabelFoldersResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 var File_assay_v1_collections_proto protoreflect.FileDescriptor
 
 const file_assay_v1_collections_proto_rawDesc = "" +
@@ -2580,7 +2769,20 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04next\x18\x02 \x01(\x05R\x04next\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\"\x17\n" +
-	"\x15CollectImagesResponse*r\n" +
+	"\x15CollectImagesResponse\"_\n" +
+	"\x13LabelFoldersRequest\x12*\n" +
+	"\x05files\x18\x01 \x03(\v2\x14.assay.v1.FolderFileR\x05files\x12\x1c\n" +
+	"\tdefective\x18\x02 \x01(\bR\tdefective\"b\n" +
+	"\n" +
+	"FolderFile\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\x03 \x01(\rR\x06height\x12\x12\n" +
+	"\x04gzip\x18\x04 \x01(\fR\x04gzip\"\x90\x01\n" +
+	"\x14LabelFoldersResponse\x12.\n" +
+	"\x06images\x18\x01 \x03(\v2\x16.assay.v1.LabelledFileR\x06images\x122\n" +
+	"\breserved\x18\x02 \x03(\v2\x16.assay.v1.LabelledFileR\breserved\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes*r\n" +
 	"\x06Advice\x12\x16\n" +
 	"\x12ADVICE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16ADVICE_MORE_GOOD_PARTS\x10\x01\x12\x19\n" +
@@ -2593,13 +2795,14 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x17TEST_OUTCOME_NOT_JUDGED\x10\x03\x12\x1b\n" +
 	"\x17TEST_OUTCOME_UNLABELLED\x10\x04\x12\x18\n" +
 	"\x14TEST_OUTCOME_PENDING\x10\x05\x12\x18\n" +
-	"\x14TEST_OUTCOME_CORRECT\x10\x062\x9e\a\n" +
+	"\x14TEST_OUTCOME_CORRECT\x10\x062\x93\b\n" +
 	"\x11CollectionService\x12z\n" +
 	"\rGetCollection\x12\x1e.assay.v1.GetCollectionRequest\x1a\x1f.assay.v1.GetCollectionResponse\"(\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1a\x12\x18/v1/collections/{recipe}\x12\x83\x01\n" +
 	"\x0eTestCollection\x12\x1f.assay.v1.TestCollectionRequest\x1a .assay.v1.TestCollectionResponse\".\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/collections/{recipe}/test\x12\x89\x01\n" +
 	"\x13GetCollectionScores\x12$.assay.v1.GetCollectionScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"/\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02!\x12\x1f/v1/collections/{recipe}/scores\x12\x95\x01\n" +
 	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12^\n" +
-	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"\x06\x8a\xb5\x18\x02\b\t\x12}\n" +
+	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"\x06\x8a\xb5\x18\x02\b\t\x12s\n" +
+	"\fLabelFolders\x12\x1d.assay.v1.LabelFoldersRequest\x1a\x1e.assay.v1.LabelFoldersResponse\"$\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/v1/folder-labels\x12}\n" +
 	"\vWidenLimits\x12\x1c.assay.v1.WidenLimitsRequest\x1a\x1d.assay.v1.WidenLimitsResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/widen\x12\x83\x01\n" +
 	"\rCollectImages\x12\x1e.assay.v1.CollectImagesRequest\x1a\x1f.assay.v1.CollectImagesResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/collections/{recipe}/collectB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -2616,7 +2819,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -2644,52 +2847,56 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*WiderLimit)(nil),                 // 23: assay.v1.WiderLimit
 	(*CollectImagesRequest)(nil),       // 24: assay.v1.CollectImagesRequest
 	(*CollectImagesResponse)(nil),      // 25: assay.v1.CollectImagesResponse
-	nil,                                // 26: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 27: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 28: assay.v1.ModelRef
-	(*Problem)(nil),                    // 29: assay.v1.Problem
-	(ScoreSource)(0),                   // 30: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 31: assay.v1.TestItem
-	(Verdict)(0),                       // 32: assay.v1.Verdict
-	(*Box)(nil),                        // 33: assay.v1.Box
-	(*EditedRecipe)(nil),               // 34: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 35: google.protobuf.Duration
-	(*Point)(nil),                      // 36: assay.v1.Point
-	(*ScreenedImage)(nil),              // 37: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 38: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 39: assay.v1.RuleChange
-	(*GetScoresResponse)(nil),          // 40: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 41: assay.v1.TryImageResponse
+	(*LabelFoldersRequest)(nil),        // 26: assay.v1.LabelFoldersRequest
+	(*FolderFile)(nil),                 // 27: assay.v1.FolderFile
+	(*LabelFoldersResponse)(nil),       // 28: assay.v1.LabelFoldersResponse
+	nil,                                // 29: assay.v1.CollectionSummary.ColoursEntry
+	(*RecipeRef)(nil),                  // 30: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 31: assay.v1.ModelRef
+	(*Problem)(nil),                    // 32: assay.v1.Problem
+	(ScoreSource)(0),                   // 33: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 34: assay.v1.TestItem
+	(Verdict)(0),                       // 35: assay.v1.Verdict
+	(*Box)(nil),                        // 36: assay.v1.Box
+	(*EditedRecipe)(nil),               // 37: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 38: google.protobuf.Duration
+	(*Point)(nil),                      // 39: assay.v1.Point
+	(*ScreenedImage)(nil),              // 40: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 41: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 42: assay.v1.RuleChange
+	(*LabelledFile)(nil),               // 43: assay.v1.LabelledFile
+	(*GetScoresResponse)(nil),          // 44: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 45: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	27, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	28, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	30, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	31, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	26, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	29, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	29, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	32, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
 	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
-	30, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	31, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	33, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	34, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	32, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	30, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	29, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	33, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	35, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	33, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	32, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	36, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	34, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	37, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	35, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	33, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	33, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	36, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	28, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	37, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	38, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	39, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	29, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	38, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	36, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	36, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	39, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	31, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	40, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	41, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	42, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	32, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
 	17, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
 	15, // 29: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
 	16, // 30: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
@@ -2698,27 +2905,32 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	20, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
 	20, // 34: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
 	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
-	33, // 36: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	36, // 36: assay.v1.ClassExample.object:type_name -> assay.v1.Box
 	23, // 37: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	2,  // 38: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 39: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 40: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 41: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 42: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	21, // 43: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	24, // 44: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 45: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 46: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	40, // 47: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	41, // 48: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 49: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	22, // 50: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	25, // 51: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	45, // [45:52] is the sub-list for method output_type
-	38, // [38:45] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	27, // 38: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
+	43, // 39: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
+	43, // 40: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
+	2,  // 41: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 42: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 43: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 44: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 45: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	26, // 46: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
+	21, // 47: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	24, // 48: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 49: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 50: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	44, // 51: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	45, // 52: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 53: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	28, // 54: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
+	22, // 55: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	25, // 56: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	49, // [49:57] is the sub-list for method output_type
+	41, // [41:49] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2743,7 +2955,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   25,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

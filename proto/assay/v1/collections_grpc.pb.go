@@ -24,6 +24,7 @@ const (
 	CollectionService_GetCollectionScores_FullMethodName = "/assay.v1.CollectionService/GetCollectionScores"
 	CollectionService_TryCollectionImage_FullMethodName  = "/assay.v1.CollectionService/TryCollectionImage"
 	CollectionService_TeachCollection_FullMethodName     = "/assay.v1.CollectionService/TeachCollection"
+	CollectionService_LabelFolders_FullMethodName        = "/assay.v1.CollectionService/LabelFolders"
 	CollectionService_WidenLimits_FullMethodName         = "/assay.v1.CollectionService/WidenLimits"
 	CollectionService_CollectImages_FullMethodName       = "/assay.v1.CollectionService/CollectImages"
 )
@@ -49,6 +50,9 @@ type CollectionServiceClient interface {
 	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
 	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(ctx context.Context, in *TeachCollectionRequest, opts ...grpc.CallOption) (*TeachCollectionResponse, error)
+	// Says which images of some folders are good or bad, by the rules of "assay teach". It reads the folders' names, COCO
+	// and YOLO files, and masks. It needs no image of a part, and changes nothing.
+	LabelFolders(ctx context.Context, in *LabelFoldersRequest, opts ...grpc.CallOption) (*LabelFoldersResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
 	// the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
@@ -116,6 +120,16 @@ func (c *collectionServiceClient) TeachCollection(ctx context.Context, in *Teach
 	return out, nil
 }
 
+func (c *collectionServiceClient) LabelFolders(ctx context.Context, in *LabelFoldersRequest, opts ...grpc.CallOption) (*LabelFoldersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LabelFoldersResponse)
+	err := c.cc.Invoke(ctx, CollectionService_LabelFolders_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *collectionServiceClient) WidenLimits(ctx context.Context, in *WidenLimitsRequest, opts ...grpc.CallOption) (*WidenLimitsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(WidenLimitsResponse)
@@ -157,6 +171,9 @@ type CollectionServiceServer interface {
 	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
 	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
 	TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error)
+	// Says which images of some folders are good or bad, by the rules of "assay teach". It reads the folders' names, COCO
+	// and YOLO files, and masks. It needs no image of a part, and changes nothing.
+	LabelFolders(context.Context, *LabelFoldersRequest) (*LabelFoldersResponse, error)
 	// Offers wider image limits, area_px and length_px for the good images that a version refuses, and says what they
 	// would cost. It changes nothing until the request accepts the offer, and then it saves a draft. It first waits for
 	// the test of all labelled images. Returns ABORTED if the accepted offer no longer holds.
@@ -188,6 +205,9 @@ func (UnimplementedCollectionServiceServer) TryCollectionImage(context.Context, 
 }
 func (UnimplementedCollectionServiceServer) TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TeachCollection not implemented")
+}
+func (UnimplementedCollectionServiceServer) LabelFolders(context.Context, *LabelFoldersRequest) (*LabelFoldersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LabelFolders not implemented")
 }
 func (UnimplementedCollectionServiceServer) WidenLimits(context.Context, *WidenLimitsRequest) (*WidenLimitsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WidenLimits not implemented")
@@ -306,6 +326,24 @@ func _CollectionService_TeachCollection_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _CollectionService_LabelFolders_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LabelFoldersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CollectionServiceServer).LabelFolders(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CollectionService_LabelFolders_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CollectionServiceServer).LabelFolders(ctx, req.(*LabelFoldersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _CollectionService_WidenLimits_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(WidenLimitsRequest)
 	if err := dec(in); err != nil {
@@ -368,6 +406,10 @@ var CollectionService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TeachCollection",
 			Handler:    _CollectionService_TeachCollection_Handler,
+		},
+		{
+			MethodName: "LabelFolders",
+			Handler:    _CollectionService_LabelFolders_Handler,
 		},
 		{
 			MethodName: "WidenLimits",

@@ -657,7 +657,9 @@ type LabelledFile struct {
 	Height      uint32 `protobuf:"varint,8,opt,name=height,proto3" json:"height,omitempty"`
 	Stride      uint32 `protobuf:"varint,9,opt,name=stride,proto3" json:"stride,omitempty"`
 	// The serial of the part. Images with the same serial count as one part.
-	Serial        string `protobuf:"bytes,10,opt,name=serial,proto3" json:"serial,omitempty"`
+	Serial string `protobuf:"bytes,10,opt,name=serial,proto3" json:"serial,omitempty"`
+	// The file's absolute path on the sender's machine. It is optional, and is returned in TestItem.paths.
+	Path          string `protobuf:"bytes,20,opt,name=path,proto3" json:"path,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -758,6 +760,13 @@ func (x *LabelledFile) GetStride() uint32 {
 func (x *LabelledFile) GetSerial() string {
 	if x != nil {
 		return x.Serial
+	}
+	return ""
+}
+
+func (x *LabelledFile) GetPath() string {
+	if x != nil {
+		return x.Path
 	}
 	return ""
 }
@@ -1764,7 +1773,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
 	"\x04from\x18\x03 \x01(\v2\x14.assay.v1.ThresholdsR\x04from\x12$\n" +
 	"\x02to\x18\x04 \x01(\v2\x14.assay.v1.ThresholdsR\x02to\x12\x14\n" +
-	"\x05widen\x18\x05 \x01(\bR\x05widen\"\xab\x02\n" +
+	"\x05widen\x18\x05 \x01(\bR\x05widen\"\xbf\x02\n" +
 	"\fLabelledFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12\x14\n" +
@@ -1776,7 +1785,8 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
-	" \x01(\tR\x06serial\"\x92\b\n" +
+	" \x01(\tR\x06serial\x12\x12\n" +
+	"\x04path\x18\x14 \x01(\tR\x04path\"\x92\b\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +

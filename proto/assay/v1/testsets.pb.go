@@ -370,8 +370,11 @@ type TestItem struct {
 	// The classes that operators have given in review. They are neither taught nor tested until an engineer confirms
 	// them, by giving the same classes with UpdateTestItems.
 	ProposedClasses []*ClassLabel `protobuf:"bytes,45,rep,name=proposed_classes,json=proposedClasses,proto3" json:"proposed_classes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has
+	// left its folder.
+	Paths         []string `protobuf:"bytes,60,rep,name=paths,proto3" json:"paths,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TestItem) Reset() {
@@ -533,6 +536,13 @@ func (x *TestItem) GetClasses() []*ClassLabel {
 func (x *TestItem) GetProposedClasses() []*ClassLabel {
 	if x != nil {
 		return x.ProposedClasses
+	}
+	return nil
+}
+
+func (x *TestItem) GetPaths() []string {
+	if x != nil {
+		return x.Paths
 	}
 	return nil
 }
@@ -1846,7 +1856,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xdb\x04\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xf1\x04\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -1867,7 +1877,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12.\n" +
 	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\x12?\n" +
-	"\x10proposed_classes\x18- \x03(\v2\x14.assay.v1.ClassLabelR\x0fproposedClasses\"\xa1\x01\n" +
+	"\x10proposed_classes\x18- \x03(\v2\x14.assay.v1.ClassLabelR\x0fproposedClasses\x12\x14\n" +
+	"\x05paths\x18< \x03(\tR\x05paths\"\xa1\x01\n" +
 	"\n" +
 	"ClassLabel\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12!\n" +

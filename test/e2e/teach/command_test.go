@@ -189,7 +189,7 @@ func TestCommandNamesOutliersAndRepeatedParts(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	out := l.MustAssay("teach", "--name=cover", "--size=256", writeCovers(t.TempDir(), "good", 0, 10, parts.Good),
-		noisyCopies(t, 3, parts.Good, 40), noisyCopies(t, 2, parts.MissingBolt, parts.Side))
+		"--good", noisyCopies(t, 3, parts.Good, 40), "--good", noisyCopies(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out")
 	named, _, _ = strings.Cut(named, "\n\n")
 	if strings.Count(named, "copy-") != 5 || !strings.Contains(out, "of 10 good parts") ||

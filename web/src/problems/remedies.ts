@@ -90,6 +90,7 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_NEEDS_PERSON: 'versions',
   GATE_NO_DEFECTS: 'images',
   GATE_LABELS_CHANGED: 'images',
+  GATE_FORGETS_DEFECTS: 'images',
   GATE_LEARNED_TEST_IMAGES: 'images',
   GATE_LEARNED_OUTLIERS: 'images',
   GATE_MISSES_HELD_OUT: 'images',

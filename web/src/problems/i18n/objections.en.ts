@@ -36,6 +36,8 @@ export const objections = {
     `It gives a wrong class to ${count(p.count, 'image')} that the active version sorts correctly: ${p.images}`,
   GATE_LABELS_CHANGED: (p: Params) =>
     `Its model has learned ${count(p.count, 'image')} whose label was since withdrawn or contradicted. Teach the product again.`,
+  GATE_FORGETS_DEFECTS: (p: Params) =>
+    `Its model lacks ${count(p.count, 'bad image')} that the active version has learned. Nobody has withdrawn them, so they may have been lost in a restore. Decide these parts again or add their images, and teach again: ${p.images}`,
   GATE_LEARNED_TEST_IMAGES: (p: Params) =>
     `Its model has learned ${count(p.count, 'image')} that somebody has since reserved for testing. Teach the product again.`,
   GATE_LEARNED_OUTLIERS: (p: Params) =>

@@ -26,6 +26,8 @@ export const objections: typeof en = {
     `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,
   GATE_LABELS_CHANGED: (p) =>
     `其模型学习过的 ${p.count} 张图像的标签已被撤回或推翻。请重新示教该产品。`,
+  GATE_FORGETS_DEFECTS: (p) =>
+    `其模型缺少当前版本学习过的 ${p.count} 张不良图像。没有人撤回这些图像，它们可能在恢复备份时丢失。请重新判定这些工件或添加其图像，然后重新示教：${p.images}`,
   GATE_LEARNED_TEST_IMAGES: (p) =>
     `其模型学习过的 ${p.count} 张图像现已保留用于测试。请重新示教该产品。`,
   GATE_LEARNED_OUTLIERS: (p) =>
