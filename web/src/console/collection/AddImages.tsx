@@ -1,15 +1,17 @@
 import { useState, type ReactNode } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
-import { useRequest, type Work } from '../../ui/hooks.ts'
+import { useRequest } from '../../ui/hooks.ts'
 import type { Recipe, TestSetAddition } from '../../wire.gen.ts'
 import type { TestImage } from '../products/try/api.ts'
+import { useLabelledFiles } from '../products/try/folders.tsx'
 import { ImageChooser } from '../products/try/ImageChooser.tsx'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { useShownSet } from './context.ts'
+import { addFiles } from './files.ts'
 import { actions } from './images.ts'
 import { useReasonPrompt } from './useReasonPrompt.tsx'
 
@@ -72,41 +74,35 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
   const prompt = useReasonPrompt()
   const { shows, fields } = useViewChoice(recipe)
   const [last, setLast] = useState<{ use: (typeof uses)[number]; addition: TestSetAddition }>()
-  const add = async (
+  const { labelFiles, remarks } = useLabelledFiles()
+  const addChosen = (files: File[], use: (typeof uses)[number], label: (typeof labels)[number]) =>
+    request.run(async (work) => {
+      setLast(undefined)
+      const images = await labelFiles(files, label)
+      if (images.length === 0) return
+      await prompt.attempt(async (reason) => {
+        const form = { ...shows, use, by, reason }
+        setLast({ use, addition: await addFiles(name, images, form, work).finally(reload) })
+      })
+    })
+  const addResults = async (
     images: TestImage[],
     use: (typeof uses)[number],
     label: (typeof labels)[number],
     reason: string,
-    work: Work,
   ) => {
     setLast(undefined)
     const results = images.flatMap((it) => ('result' in it ? [it.result] : []))
-    if (results.length > 0) {
-      await longCall('POST /v1/collections/{recipe}/collect', {
-        path: { recipe: name },
-        body: { results, by },
-      })
-      const body = { items: results, ...actions[label].change, ...actions[use].change, by, reason }
-      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
-        path: { name },
-        body,
-      })
-      if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
-      return
-    }
-    const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, use, by, reason })) {
-      body.set(field, value)
-    }
-    for (const it of images) {
-      if ('file' in it) body.append(label === 'bad' ? 'defect' : 'good', it.file)
-    }
-    const { addition } = await longCall('POST /v1/testsets/{name}/files', {
+    await longCall('POST /v1/collections/{recipe}/collect', {
+      path: { recipe: name },
+      body: { results, by },
+    })
+    const body = { items: results, ...actions[label].change, ...actions[use].change, by, reason }
+    const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
       path: { name },
       body,
-      ...work,
     })
-    setLast({ use, addition: addition! })
+    if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
   }
   return (
     <>
@@ -125,10 +121,11 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
                   recipe={name}
                   label={text.inputs[use][label]}
                   prompt={text.parts[label]}
+                  onFiles={(files) => addChosen(files, use, label)}
                   onChosen={(images) =>
-                    request.run((work) =>
+                    request.run(() =>
                       prompt.attempt((reason) =>
-                        add(images, use, label, reason, work).finally(reload),
+                        addResults(images, use, label, reason).finally(reload),
                       ),
                     )
                   }
@@ -138,6 +135,7 @@ export function AddImages({ recipe, canTeach }: { recipe: Recipe; canTeach: bool
           ))}
       </div>
       {request.busy && <UploadSteps uploaded={request.uploaded} onCancel={request.cancel} />}
+      {remarks}
       <ErrorText error={request.error} />
       {prompt.dialog}
       {last && (

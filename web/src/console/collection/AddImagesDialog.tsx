@@ -4,6 +4,7 @@ import { longCall } from '../../api/routes.ts'
 import type { Work } from '../../ui/hooks.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
 import { imageTypes } from '../products/try/files.ts'
+import { useLabelledFiles, type LabelledImage } from '../products/try/folders.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -12,6 +13,7 @@ import { FilePicker } from '../versions/FilePicker.tsx'
 import { texts } from './i18n/index.ts'
 import { Choices, FramesFields, lastShift, toFilter } from '../versions/parts.tsx'
 import { useViewChoice } from './AddImages.tsx'
+import { addFiles } from './files.ts'
 
 const sources = ['files', 'results'] as const
 
@@ -27,30 +29,27 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
   const { shows, fields } = useViewChoice(recipe.active)
   const [source, setSource] = useState<(typeof sources)[number]>('files')
   const [label, setLabel] = useState(set.slice(recipe.name.length + 1))
-  const [files, setFiles] = useState({ good: [] as File[], defect: [] as File[] })
+  const [files, setFiles] = useState({ good: [] as LabelledImage[], defect: [] as LabelledImage[] })
+  const { labelFiles, remarks } = useLabelledFiles()
   const [frames, setFrames] = useState(lastShift)
   const [withReason, setWithReason] = useState(false)
 
-  const send = (reason: string, work: Work) => {
+  const send = async (reason: string, work: Work) => {
     const name = label.trim() ? `${recipe.name}:${label.trim()}` : recipe.name
     if (source === 'results') {
       const body = { filter: toFilter(frames), by: user.by }
-      return longCall('POST /v1/testsets/{name}/results', {
+      const { addition } = await longCall('POST /v1/testsets/{name}/results', {
         path: { name },
         body,
         signal: work.signal,
       })
+      return addition!
     }
-    const body = new FormData()
-    for (const [field, value] of Object.entries({ ...shows, by: user.by, reason })) {
-      body.set(field, value)
-    }
-    for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
-    return longCall('POST /v1/testsets/{name}/files', { path: { name }, body, ...work })
+    return addFiles(name, [...files.good, ...files.defect], { ...shows, by: user.by, reason }, work)
   }
   const submit = async (reason: string, work: Work) => {
     try {
-      onAdded((await send(reason, work)).addition!)
+      onAdded(await send(reason, work))
     } catch (error) {
       if (!lacksReason(error)) throw error
       setWithReason(true)
@@ -61,7 +60,10 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
     <FilePicker
       label={text.files[truth]}
       accept={imageTypes}
-      onPick={(picked) => setFiles({ ...files, [truth]: picked })}
+      onPick={async (picked) => {
+        const images = await labelFiles(picked, truth === 'good' ? 'good' : 'bad')
+        setFiles((old) => ({ ...old, [truth]: images }))
+      }}
     >
       {text.files.chosen(files[truth].length)}
     </FilePicker>
@@ -84,6 +86,7 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
         <>
           {picker('good')}
           {picker('defect')}
+          {remarks}
           {fields}
         </>
       ) : (

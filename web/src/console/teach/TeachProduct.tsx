@@ -5,8 +5,8 @@ import { call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import type { Work } from '../../ui/hooks.ts'
-import { droppedFiles, imageTypes } from '../products/try/files.ts'
-import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
+import { droppedFiles, imageTypes, inOrder } from '../products/try/files.ts'
+import { useLabelledFiles, type LabelledImage } from '../products/try/folders.tsx'
 import { releaseWith } from '../thresholds/api.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
@@ -208,7 +208,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
             <DropZone
               key={label}
               label={label}
-              onFiles={(files) => void teaching.load(files, sampleFromFile, label)}
+              onImages={(images) => void teaching.loadLabelled(images)}
             >
               {camera && (
                 <Capture
@@ -324,13 +324,14 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
 function DropZone(props: {
   label: 'good' | 'bad'
   children: ReactNode
-  onFiles(files: File[]): void
+  onImages(images: Promise<LabelledImage[]>): void
 }) {
   const { label, children } = props
-  const { select, skipped } = useImageSelection()
-  const onFiles = (files: File[]) => props.onFiles(select(files))
+  const { labelFiles, remarks } = useLabelledFiles()
+  const onFiles = (files: File[]) => props.onImages(labelFiles(files, label))
   const text = useTexts(texts)
   const picker = useRef<HTMLInputElement>(null)
+  const folderPicker = useRef<HTMLInputElement>(null)
   const onDrop = (event: DragEvent) => {
     event.preventDefault()
     void droppedFiles(event.dataTransfer).then(onFiles)
@@ -342,8 +343,22 @@ function DropZone(props: {
       <button className="button-secondary" onClick={() => picker.current!.click()}>
         {text.choose}
       </button>
+      <button className="button-secondary" onClick={() => folderPicker.current!.click()}>
+        {text.chooseFolder}
+      </button>
       {children}
-      <SkippedFiles skipped={skipped} />
+      {remarks}
+      <input
+        ref={folderPicker}
+        type="file"
+        aria-label={text.folderOf[label]}
+        {...{ webkitdirectory: '' }}
+        hidden
+        onChange={(event) => {
+          onFiles(inOrder([...event.target.files!]))
+          event.target.value = ''
+        }}
+      />
       <input
         ref={picker}
         type="file"

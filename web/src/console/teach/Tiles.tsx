@@ -30,7 +30,11 @@ export function Tiles({
       <ul className="teach-tiles">
         {samples
           .toSorted(
-            (a, b) => warnings(b) - warnings(a) || isBad(b) - isBad(a) || doubt(b) - doubt(a),
+            (a, b) =>
+              Number(!!a.isReserved) - Number(!!b.isReserved) ||
+              warnings(b) - warnings(a) ||
+              isBad(b) - isBad(a) ||
+              doubt(b) - doubt(a),
           )
           .map((sample) => (
             <Tile key={sample.id} sample={sample} teaching={teaching} />
@@ -55,6 +59,7 @@ function Tile({ sample, teaching }: { sample: Sample; teaching: Teaching }) {
         <Preview sample={sample} screened={screened} boxes={boxes} />
       </button>
       <Caption sample={sample} screened={screened} />
+      {sample.isReserved && <span className="muted">{text.reserved}</span>}
       <div className="teach-choice" role="group" aria-label={sample.name}>
         {(['good', 'bad', 'out'] as const).map((label) => (
           <button

@@ -19,6 +19,10 @@ export interface Sample {
   label: Label
   /** Around the defects of a bad part. */
   boxes: Box[]
+  /** The class of the defect, if a folder or an annotation names it. */
+  class?: string
+  /** The image joins the collection for testing, and is not taught. */
+  isReserved?: boolean
   /** The engineer has answered where the defect is, perhaps without a box. */
   asked?: boolean
   /** Of a frame that is sent as a file. */

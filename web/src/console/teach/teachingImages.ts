@@ -3,6 +3,7 @@ import { call, longCall } from '../../api/routes.ts'
 import type { Work } from '../../ui/hooks.ts'
 import type { Box, TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
 import { maxBytes, maxFiles } from '../collection/additions.ts'
+import { appendFile } from '../collection/files.ts'
 import { labelOf } from '../collection/images.ts'
 import { readSet } from '../collection/useCollection.ts'
 import type { Sample } from './samples.ts'
@@ -40,6 +41,7 @@ function nextBatch([first, ...rest]: Sample[]): Sample[] {
   let bytes = sizeOf(first)
   const alike = rest.filter((it) => {
     if (it.source instanceof File !== isFile || it.serial !== first.serial) return false
+    if (!it.isReserved !== !first.isReserved) return false
     bytes += sizeOf(it)
     return bytes <= maxBytes
   })
@@ -58,9 +60,13 @@ async function add({ name, ...facts }: Target, batch: Sample[], work: Work): Pro
     return results
   }
   const body = new FormData()
-  const fields = { ...facts, use: 'teaching', serial: batch[0].serial }
+  const fields = {
+    ...facts,
+    use: batch[0].isReserved ? 'testing' : 'teaching',
+    serial: batch[0].serial,
+  }
   for (const [field, value] of Object.entries(fields)) if (value) body.set(field, value)
-  for (const { label, source } of batch) body.append(label === 'bad' ? 'defect' : 'good', source)
+  for (const sample of batch) appendFile(body, sample.source as File, sample)
   const { addition } = await longCall('POST /v1/testsets/{name}/files', {
     path: { name },
     body,
@@ -74,10 +80,11 @@ async function add({ name, ...facts }: Target, batch: Sample[], work: Work): Pro
 const cornersOf = (boxes: Box[]) => boxes.map(({ x1, y1, x2, y2 }) => [x1, y1, x2, y2]).join()
 
 /** What must change so that an item agrees with its sample. */
-function changeOf(item: TestItem, { label, boxes }: Sample, isOwn: boolean) {
+function changeOf(item: TestItem, { label, boxes, isReserved }: Sample, isOwn: boolean) {
   const change: Partial<UpdateTestItemsRequest> = {}
   if (labelOf(item) !== label) change.truth = label === 'bad' ? 'TRUTH_DEFECTIVE' : 'TRUTH_GOOD'
-  if (!item.use || item.use === 'IMAGE_USE_UNSPECIFIED') change.use = 'IMAGE_USE_TEACHING'
+  if (!item.use || item.use === 'IMAGE_USE_UNSPECIFIED')
+    change.use = isReserved ? 'IMAGE_USE_TESTING' : 'IMAGE_USE_TEACHING'
   // A sample without boxes leaves those that an operator or another engineer has drawn.
   const hasBoxes = label === 'bad' && (boxes.length > 0 || (isOwn && !item.result))
   if (hasBoxes && cornersOf(boxes) !== cornersOf(item.boxes)) {
@@ -112,7 +119,10 @@ export async function joinSamples(
 ): Promise<string[]> {
   const { name, by } = target
   let stored = await readItems(name)
-  const missing = selected.filter(({ id }) => !stored.has(joined.items[id]))
+  // The node accepts a new product's reserved images only after its images for teaching.
+  const missing = selected
+    .filter(({ id }) => !stored.has(joined.items[id]))
+    .sort((a, b) => Number(!!a.isReserved) - Number(!!b.isReserved))
   for (let rest = missing; rest.length > 0;) {
     const batch = nextBatch(rest)
     const done = missing.length - rest.length

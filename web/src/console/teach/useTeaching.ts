@@ -4,6 +4,7 @@ import { useApp } from '../../app/context.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Box, Point, ScreenedImage, TeachCollectionResponse } from '../../wire.gen.ts'
+import type { LabelledImage } from '../products/try/folders.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import type { TeachingParams } from './api.ts'
 import { texts } from './i18n/index.ts'
@@ -64,6 +65,8 @@ interface Tour {
 }
 
 const select = (samples: Sample[]) => samples.filter(({ label }) => label !== 'out')
+
+const forTeaching = (samples: Sample[]) => samples.filter(({ isReserved }) => !isReserved)
 
 const paramsOf = (
   items: string[],
@@ -146,7 +149,8 @@ export function useTeaching(options: Options) {
         const onStep = () => setJoined(structuredClone(now))
         const judgedBad = await joinSamples(target, selected, now, work, onStep)
         if (judgedBad.length > 0) throw new Error(text.judgedBad(judgedBad.join(', ')))
-        const params = paramsOf([...new Set(selected.map(({ id }) => now.items[id]))], chosen, next)
+        const taught = new Set(forTeaching(selected).map(({ id }) => now.items[id]))
+        const params = paramsOf([...taught], chosen, next)
         const got = await send(params, work, chosen)
         const ids = got.items.map((item) => {
           const copies = selected.filter(({ id }) => now.items[id] === item)
@@ -219,8 +223,8 @@ export function useTeaching(options: Options) {
   }
 
   const selected = select(samples)
-  const good = selected.filter(({ label }) => label === 'good')
-  const bad = selected.filter(({ label }) => label === 'bad')
+  const good = forTeaching(selected).filter(({ label }) => label === 'good')
+  const bad = forTeaching(selected).filter(({ label }) => label === 'bad')
   const key = keyOf(selected)
   const changed = (all: Sample[], id: number, change: Partial<Sample>) =>
     all.map((sample) => (sample.id === id ? { ...sample, ...change } : sample))
@@ -247,9 +251,29 @@ export function useTeaching(options: Options) {
     setJoined({ items: {}, own: [] })
     await storage.forget(owner).catch(() => setUnstored(true))
   }
+  const reserved = selected.flatMap(({ id, isReserved }) => (isReserved ? joined.items[id] : []))
   const unlearned = joined.own.filter(
-    (item) => !isLearned(answer?.images.filter((it) => answer.items[it.image] === item) ?? []),
+    (item) =>
+      !reserved.includes(item) &&
+      !isLearned(answer?.images.filter((it) => answer.items[it.image] === item) ?? []),
   )
+
+  /** Adds images one by one, and names those that cannot be read. */
+  const load = async <T extends { name: string }>(
+    images: T[],
+    read: (image: T) => Promise<Sample>,
+  ) => {
+    const failed: string[] = []
+    const arrived = expectImages()
+    for (const image of images) {
+      await read(image).then(
+        (sample) => add(sample, sample.label),
+        () => failed.push(image.name),
+      )
+    }
+    arrived()
+    setProblem(failed.length ? text.unreadable(failed.join(', ')) : '')
+  }
 
   return {
     model,
@@ -297,22 +321,21 @@ export function useTeaching(options: Options) {
       answer?.images.some(({ image, smallDefect }) => smallDefect && answer.ids[image] === id),
     hasEnough: good.length + storedGood >= minGood && loading === 0,
     isCurrent: answer?.key === key,
-    /** Adds images one by one, and names those that cannot be read. */
-    async load<T extends { name: string }>(
+    /** Adds images with one label. */
+    load: <T extends { name: string }>(
       images: T[],
       read: (image: T) => Promise<Sample>,
       label: Label,
-    ) {
-      const failed: string[] = []
+    ) => load(images, async (image) => ({ ...(await read(image)), label })),
+    /** Adds files that have their own labels, once these are known. */
+    async loadLabelled(labelled: Promise<LabelledImage[]>) {
       const arrived = expectImages()
-      for (const image of images) {
-        await read(image).then(
-          (sample) => add(sample, label),
-          () => failed.push(image.name),
-        )
-      }
+      const images = (await labelled).map((it) => ({ ...it, name: it.file.name }))
+      await load(images, async ({ file, ...rest }) => ({
+        ...(await sampleFromFile(file)),
+        ...rest,
+      }))
       arrived()
-      setProblem(failed.length ? text.unreadable(failed.join(', ')) : '')
     },
     change: (id: number, change: Partial<Sample>) => setSamples((all) => changed(all, id, change)),
     check: () => ask(selected, true),
@@ -342,7 +365,7 @@ export function useTeaching(options: Options) {
     /** Gives the shown sample its boxes, and goes on. */
     next(boxes: Box[]) {
       const { ids, at, thenTeach } = tour!
-      const asked = bad.some(({ id }) => id === ids[at])
+      const asked = selected.some(({ id, label }) => id === ids[at] && label === 'bad')
       const marked = changed(samples, ids[at], { boxes, asked })
       const isLast = at + 1 === ids.length
       setSamples(marked)

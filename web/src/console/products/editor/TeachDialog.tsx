@@ -19,6 +19,7 @@ import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm, type TestImage } from '../try/api.ts'
+import { useLabelledFiles } from '../try/folders.tsx'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
@@ -105,6 +106,7 @@ function Form({
   const [rejectNotes, setRejectNotes] = useState<Problem[]>([])
 
   const taughtCrops = cropsOf(edit)[model]
+  const { labelFiles, remarks } = useLabelledFiles()
   const teaching = useTeaching({
     product: name,
     toolModel: model,
@@ -266,8 +268,10 @@ function Form({
             prompt={text.drop[label]}
             recipe={name}
             onChosen={(images) => void teaching.load(images.map(named), sampleOf, label)}
+            onFiles={(files) => void teaching.loadLabelled(labelFiles(files, label))}
           />
         ))}
+        {remarks}
         <Tiles teaching={teaching} countsObjects={checksObjects} />
       </div>
       <div className="button-row">

@@ -36,6 +36,8 @@ interface Props {
   /** Shows only buttons. The prompt is the title of the first. */
   compact?: boolean
   onChosen(images: TestImage[]): void
+  /** Takes all files and folders in place of onChosen, which then gets only recorded parts. */
+  onFiles?(files: File[]): void
 }
 
 /** Takes dropped files, chosen files, setup frames or recorded parts. */
@@ -46,6 +48,7 @@ export function ImageChooser({ label, prompt, compact, ...props }: Props) {
   const [picking, setPicking] = useState(false)
   const { select, skipped } = useImageSelection(props.multiple ? Infinity : 1)
   const take = (chosen: File[]) => {
+    if (props.onFiles) return props.onFiles(chosen)
     const files = props.folders ? chosen : select(chosen)
     if (files.length) props.onChosen(files.map((file) => ({ file })))
   }

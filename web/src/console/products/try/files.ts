@@ -38,10 +38,11 @@ export type Skipped = Partial<Record<SkipReason, string[]>>
 /** What a watched folder takes, in the form of a file input's attribute "accept". */
 export const imageTypes = '.jpg,.jpeg,.jpe,.jfif,.png,.bmp,.dib,.tif,.tiff,.pgm,.ppm,.pnm'
 
-const isImage = ({ name, type }: File) =>
+export const isImage = ({ name, type }: File) =>
   /^image\/(jpeg|png)$/.test(type) ||
   imageTypes.split(',').some((it) => name.toLowerCase().endsWith(it))
-const stemOf = (file: File) => pathOf(file).replace(/\.[^./]*$/, '')
+export const isHidden = (file: File) => /(^|\/)\./.test(pathOf(file))
+export const stemOf = (file: File) => pathOf(file).replace(/\.[^./]*$/, '')
 
 /**
  * Picks at most `limit` images of parts, and accounts for every other file. Masks are recognised by
@@ -57,7 +58,7 @@ export function selectImages(files: File[], limit = Infinity) {
   const skipped: Skipped = {}
   const reasonOf = (file: File): SkipReason | undefined => {
     if (files.length === 1) return undefined
-    if (/(^|\/)\./.test(pathOf(file))) return 'hidden'
+    if (isHidden(file)) return 'hidden'
     if (!isImage(file)) return 'format'
     if (!onlyMasks && isMask(file)) return 'mask'
     return images.length < limit ? undefined : 'surplus'

@@ -42,10 +42,13 @@ export const en = {
   images: 'Images',
   imagesOf: { good: 'Images of good parts', bad: 'Images of bad parts' },
   drop: {
-    good: 'Good parts: drop images here.',
+    good: 'Good parts: drop images here, or a labelled data set.',
     bad: 'Bad parts, if you have any: drop them here.',
   },
   choose: 'Choose files',
+  chooseFolder: 'Choose a folder',
+  folderOf: { good: 'Folder of good parts, or a labelled data set', bad: 'Folder of bad parts' },
+  reserved: 'Reserved for testing',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
   notKept: (n: number) =>
     `Images that were not kept at full size: ${n}. Put the station into setup mode, and take them again.`,

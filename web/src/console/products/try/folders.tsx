@@ -1,0 +1,157 @@
+// Folders whose names and annotations say which images are good or bad. The node reads them with the code of "assay teach".
+import { useState } from 'react'
+import { longCall } from '../../../api/routes.ts'
+import { NodeText } from '../../../problems/NodeText.tsx'
+import type { Box, LabelledFile } from '../../../wire.gen.ts'
+import { ErrorText } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { isHidden, isImage, pathOf, selectImages, stemOf, type Skipped } from './files.ts'
+import { decodeImage } from './formats.ts'
+import { texts } from './i18n/index.ts'
+import { SkippedFiles } from './SkippedFiles.tsx'
+
+export interface LabelledImage {
+  file: File
+  label: 'good' | 'bad'
+  /** The class of the defect, or ''. */
+  class: string
+  boxes: Box[]
+  /** The image lies in a folder such as val or test, so it must not be taught. */
+  isReserved: boolean
+}
+
+/** The node reads these files. Of any other file it needs only the name. */
+const isAnnotation = ({ name }: File) => /\.(json|txt|ya?ml|names|labels)$/i.test(name)
+
+/** A JSON request may have 4 MiB. */
+const maxRequestLength = 4_000_000
+
+/** Tells a photograph from a mask by its many shades, as isPhotograph in internal/capture/files does. */
+async function isPhotograph(file: File): Promise<boolean> {
+  const side = 128
+  const options = { resizeWidth: side, resizeHeight: side, resizeQuality: 'pixelated' } as const
+  const context = new OffscreenCanvas(side, side).getContext('2d')!
+  context.drawImage(await decodeImage(file, options), 0, 0)
+  const { data } = context.getImageData(0, 0, side, side)
+  const shades = Array.from({ length: side * side }, (_, i) =>
+    Math.max(...data.subarray(4 * i, 4 * i + 3)),
+  )
+  const midtones = shades.filter((it) => it > 8 && it < 247)
+  return new Set(shades).size > 16 && midtones.length > shades.length / 10
+}
+
+async function findMasks(images: File[]): Promise<Set<File>> {
+  const isPNG = (file: File) => /\.png$/i.test(file.name)
+  const stems = new Set(images.map(stemOf))
+  const otherThanPNG = new Set(images.filter((it) => !isPNG(it)).map(stemOf))
+  const masks = new Set<File>()
+  for (const file of images) {
+    const isNamedAsMask =
+      /(^|\/)(ground_truth|gt|masks?)\//i.test(pathOf(file)) ||
+      stems.has(/^(.+)_(mask|gt|label)$/i.exec(stemOf(file))?.[1] ?? '/') ||
+      (isPNG(file) && otherThanPNG.has(stemOf(file)))
+    if (isNamedAsMask && !(await isPhotograph(file).catch(() => false))) masks.add(file)
+  }
+  return masks
+}
+
+/** The content of a file, compressed with gzip, in base64. */
+async function pack(content: Blob): Promise<string> {
+  const packed = new Response(content.stream().pipeThrough(new CompressionStream('gzip')))
+  const bytes = new Uint8Array(await packed.arrayBuffer())
+  return btoa(Array.from(bytes, (it) => String.fromCharCode(it)).join(''))
+}
+
+async function sizeOf(file: File) {
+  const image = await decodeImage(file).catch(() => undefined)
+  const size = { width: image?.width ?? 0, height: image?.height ?? 0 }
+  image?.close()
+  return size
+}
+
+/** Describes files for the node. The images of parts stay in the browser. */
+async function describe(files: File[]) {
+  const masks = await findMasks(files.filter(isImage))
+  const needsSizes = masks.size > 0 || files.some(isAnnotation)
+  const described = []
+  for (const file of files) {
+    const path = pathOf(file)
+    if (isImage(file) && !masks.has(file)) {
+      described.push({ path, ...(needsSizes && (await sizeOf(file))) })
+    } else {
+      const isRead = masks.has(file) || isAnnotation(file)
+      described.push({ path, gzip: await pack(isRead ? file : new Blob()) })
+    }
+  }
+  return described
+}
+
+interface Remarks {
+  skipped: Skipped
+  notes?: string[]
+  error?: string
+}
+
+/**
+ * Labels the files that a person has given as good or as bad. That label applies only where neither a folder's name nor
+ * an annotation says more. `remarks` shows what the latest call has left out or refused.
+ */
+export function useLabelledFiles() {
+  const text = useTexts(texts)
+  const [{ skipped, notes = [], error }, setRemarks] = useState<Remarks>({ skipped: {} })
+  const askNode = async (chosen: File[], label: LabelledImage['label']) => {
+    const visible = chosen.filter((it) => !isHidden(it))
+    const body = { files: await describe(visible), defective: label === 'bad' }
+    if (JSON.stringify(body).length > maxRequestLength) throw new Error(text.tooManyAnnotations)
+    const answer = await longCall('POST /v1/folder-labels', { body })
+    const { hidden } = selectImages(chosen).skipped
+    setRemarks({ skipped: hidden ? { hidden } : {}, notes: answer.notes })
+    const byPath = new Map(visible.map((file) => [pathOf(file), file]))
+    const toImage = (it: LabelledFile, isReserved: boolean): LabelledImage => ({
+      file: byPath.get(it.path)!,
+      label: it.defective ? 'bad' : 'good',
+      class: it.class,
+      boxes: it.boxes,
+      isReserved,
+    })
+    return [
+      ...answer.images.map((it) => toImage(it, false)),
+      ...answer.reserved.map((it) => toImage(it, true)),
+    ]
+  }
+  const labelFiles = async (
+    chosen: File[],
+    label: LabelledImage['label'],
+  ): Promise<LabelledImage[]> => {
+    const hasLayout = chosen.some(
+      (it) => pathOf(it).includes('/') || (chosen.length > 1 && isAnnotation(it)),
+    )
+    if (hasLayout) {
+      return askNode(chosen, label).catch(({ message }: Error) => {
+        setRemarks({ skipped: {}, error: message })
+        return []
+      })
+    }
+    const selection = selectImages(chosen)
+    setRemarks({ skipped: selection.skipped })
+    return selection.images.map((file) => ({
+      file,
+      label,
+      class: '',
+      boxes: [],
+      isReserved: false,
+    }))
+  }
+  const remarks = (
+    <>
+      <SkippedFiles skipped={skipped} />
+      {notes.map((note) => (
+        <p key={note} className="skipped-files">
+          <NodeText>{note}</NodeText>
+        </p>
+      ))}
+      {error && <ErrorText error={error} />}
+    </>
+  )
+  return { labelFiles, remarks }
+}
