@@ -260,6 +260,8 @@ func TestAnnotationsGiveLabelsAndBoxes(t *testing.T) {
 		{mvtec, "p/ground_truth p/test p/train", all},
 		{mvtec, "p/train/good p/train/crack p/test/crack", all},
 		{mvtec, "p/train", taught},
+		{mvtec.with("p/test/crack/b.png", photo), "p/train", "a=good b=bad:crack"},
+		{mvtec.with("p/test/crack/b.png", photo), "p", "a=good b=bad:crack b=bad:crack+1(test) c=bad:crack+1(test)"},
 
 		{flat.with("p/export 7.json", coco(`C:\data\a.png`, "b.png crack")), "new p", "-c " + taught},
 		{flat.with("p/x.json", coco("a.png", "b.png crack", "gone.png")), "new p", "-c -gone " + taught},
@@ -267,8 +269,10 @@ func TestAnnotationsGiveLabelsAndBoxes(t *testing.T) {
 		{flat.with("p/a.txt", "").with("p/b.txt", yoloBox).with("p/classes.txt", "crack\n"), "new p", "-c " + taught},
 		{flat.with("p/a.txt", "exposure 12 ms"), "new p", "-a a=good b=good c=good"},
 		{flat.with("p/a_mask.png", maskOf(100)).with("p/b_mask.png", maskBox), "new p", "-c a=good b=bad+1"},
-		{flat.with("p/b.xml", "<annotation/>"), "new p", "refused: neither COCO nor YOLO, such as p/b.xml"},
-		{flat.with("p/_classes.csv", "filename,crack"), "new p", "refused: neither COCO nor YOLO"},
+		{flat.with("p/b.xml", "<annotation/>"), "new p", "refused: unknown format or place, such as p/b.xml"},
+		{flat.with("p/boxes/b.txt", yoloBox), "new p", "refused: unknown format or place, such as p/boxes/b.txt"},
+		{flat.with("p/b.txt", "crack 10 20 30 10"), "new p", "refused: p/b.txt, line 1"},
+		{flat.with("p/_classes.csv", "filename,crack"), "new p", "refused: unknown format or place"},
 
 		// A box of a good class marks a good object.
 		{

@@ -28,7 +28,10 @@ func (r *reader) readMasks() error {
 	}
 	masksOf := map[*Image][]string{}
 	for _, mask := range slices.Compact(masks) {
-		switch images := imagesOfMask(mask, byKey); {
+		candidates := imagesOfMask(mask, byKey)
+		images := slices.DeleteFunc(slices.Clone(candidates), func(im *Image) bool { return r.isOfTestImage(mask, im) })
+		switch {
+		case len(images) == 0 && len(candidates) > 0:
 		case len(images) == 1:
 			masksOf[images[0]] = append(masksOf[images[0]], mask)
 		case len(images) > 1:
@@ -64,6 +67,19 @@ func (r *reader) readMasks() error {
 		}
 	}
 	return nil
+}
+
+// isOfTestImage reports whether a mask belongs to the namesake that a training image has in the folder test. MVTec's
+// ground_truth describes only that folder, and its images are numbered from 000 in every folder.
+func (r *reader) isOfTestImage(mask string, im *Image) bool {
+	class := filepath.Dir(im.Path)
+	split := filepath.Dir(class)
+	root := filepath.Dir(split)
+	if !isTrainSplit(filepath.Base(split)) || slices.ContainsFunc(foldersDown(root, filepath.Dir(mask)),
+		func(dir string) bool { return dir != root && isSplit(filepath.Base(dir)) }) {
+		return false
+	}
+	return r.imageStems(filepath.Join(root, "test", filepath.Base(class)))[stemOf(im.Path)]
 }
 
 // masksBeside returns the masks in folders such as ground_truth that lie beside or above the arguments.

@@ -17,8 +17,9 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// yoloLine matches the start of a line of a YOLO file: a class number and at least four more numbers.
-var yoloLine = regexp.MustCompile(`(?m)^\s*\d+(\.0*)?([ \t,]+[-+.\deE]+){4}`)
+// yoloLine matches the start of a line of a YOLO file: a class and at least four numbers. It also matches some faulty
+// lines, such as those with a class's name or with commas, so that these are refused and not overlooked.
+var yoloLine = regexp.MustCompile(`(?m)^\s*[^\s,]+([ \t,]+[-+.\deE]+){4}`)
 
 // readYOLO reads the label file of each image, which has the image's name with the extension .txt.
 func (r *reader) readYOLO() error {
@@ -79,7 +80,8 @@ func (r *reader) labelFolder(dir string) string {
 				return false
 			}
 			data, _ := r.src.ReadFile(file)
-			return labels != dir || yoloLine.Match(data)
+			isEmptyLabel := len(data) == 0 && r.isFile(filepath.Join(dir, "classes.txt"))
+			return labels != dir || yoloLine.Match(data) || isEmptyLabel
 		}) {
 			return labels
 		}
