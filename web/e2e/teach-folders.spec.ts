@@ -43,14 +43,12 @@ test('a YOLO export gives labels, boxes and test images, and unknown folders are
   await folder.setInputFiles(node.path('castings'))
   await expect(page.getByText('says neither good nor bad')).toBeVisible()
   await expect(tiles).toHaveCount(0)
-  await page.screenshot({ path: '/tmp/r135/refused.png' })
 
   await folder.setInputFiles(node.path('yolo'))
   await expect(tiles).toHaveCount(7)
   await expect(page.locator('.teach-tiles li.is-bad')).toHaveCount(1)
   await expect(page.getByText(/unlisted\.jpg: not listed/)).toBeVisible()
   await expect(tiles.last()).toContainText('Reserved for testing')
-  await page.screenshot({ path: '/tmp/r135/yolo.png' })
 
   await chooseGrade(review, 'fast')
   await submit(review, 'Teach')

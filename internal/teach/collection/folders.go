@@ -65,7 +65,10 @@ func (s handlers) LabelFolders(
 		return nil, fmt.Errorf("%w: %s: add the good and the bad images separately, or name the folders good and bad",
 			inspection.ErrInvalid, err.Error())
 	}
-	resp := &assayv1.LabelFoldersResponse{Notes: append(set.Warnings, files.Summarize(set.Skipped)...)}
+	resp := &assayv1.LabelFoldersResponse{Notes: set.Warnings}
+	for _, line := range files.Summarize(set.Skipped) {
+		resp.Notes = append(resp.Notes, "Left out: "+line)
+	}
 	for _, im := range set.Images {
 		f := im.Labelled()
 		f.Path = strings.TrimPrefix(im.Path, "/")

@@ -234,6 +234,9 @@ func (l *labeller) label(im *Image) error {
 		}
 		return l.addLabelled(im, f)
 	case im.Annotation != "":
+		if l.req.Assume == AssumeBad { // The person has said that these are bad parts, also those without a box.
+			f.truth = bad
+		}
 		return l.addLabelled(im, f)
 	case l.annotated[filepath.Dir(im.Path)] || im.arg.isAnnotated && !im.arg.isFile:
 		l.skip(im.Path, notListed)

@@ -100,6 +100,8 @@ func request(line string) (req Request) {
 			req.Assume = AssumeGoodIfAlone
 		case "drop":
 			req.Assume = AssumeGood
+		case "drop-bad":
+			req.Assume = AssumeBad
 		case "--recursive":
 			req.Recursive = true
 		case "--good":
@@ -281,6 +283,7 @@ func TestAnnotationsGiveLabelsAndBoxes(t *testing.T) {
 		},
 		{flat.with("p/x.json", coco("a.png good_disc")), "p", `refused: the class "good_disc" may mean good`},
 		// A flag or a known name wins.
+		{flat.with("p/x.json", coco("a.png", "b.png crack")), "drop-bad p", "-c a=bad b=bad:crack+1"},
 		{flat.with("p/x.json", coco("a.png", "b.png crack")), "--bad=p", "a=bad b=bad:crack+1 c=bad"},
 		{
 			flat.with("p/x.json", coco("a.png", "b.png crack")),

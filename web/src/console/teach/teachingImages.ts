@@ -83,8 +83,9 @@ const cornersOf = (boxes: Box[]) => boxes.map(({ x1, y1, x2, y2 }) => [x1, y1, x
 function changeOf(item: TestItem, { label, boxes, isReserved }: Sample, isOwn: boolean) {
   const change: Partial<UpdateTestItemsRequest> = {}
   if (labelOf(item) !== label) change.truth = label === 'bad' ? 'TRUTH_DEFECTIVE' : 'TRUTH_GOOD'
-  if (!item.use || item.use === 'IMAGE_USE_UNSPECIFIED')
+  if (!item.use || item.use === 'IMAGE_USE_UNSPECIFIED') {
     change.use = isReserved ? 'IMAGE_USE_TESTING' : 'IMAGE_USE_TEACHING'
+  }
   // A sample without boxes leaves those that an operator or another engineer has drawn.
   const hasBoxes = label === 'bad' && (boxes.length > 0 || (isOwn && !item.result))
   if (hasBoxes && cornersOf(boxes) !== cornersOf(item.boxes)) {

@@ -128,7 +128,7 @@ export function useLabelledFiles() {
     )
     if (hasLayout) {
       return askNode(chosen, label).catch(({ message }: Error) => {
-        setRemarks({ skipped: {}, error: message })
+        setRemarks({ skipped: {}, error: text.nothingAdded(message.replace(/^invalid: /, '')) })
         return []
       })
     }

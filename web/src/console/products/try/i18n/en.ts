@@ -44,6 +44,7 @@ export const en = {
       `Files that are left out, because they are named like masks: ${n}. If they show parts, add them on their own.`,
     surplus: (n: number) => `Files that are left out, because only one image is needed here: ${n}.`,
   },
+  nothingAdded: (why: string) => `Nothing was added: ${why}`,
   tooManyAnnotations:
     'The annotations are too large for this page. Add one subfolder at a time, or use the command “assay teach”.',
   addImages: 'Try images',

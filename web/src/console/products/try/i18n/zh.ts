@@ -42,6 +42,7 @@ export const zh: typeof en = {
     mask: (n) => `因名称像掩膜而略过的文件：${n} 个。如果它们是工件图像，请单独添加。`,
     surplus: (n) => `因此处只需一张图像而略过的文件：${n} 个。`,
   },
+  nothingAdded: (why) => `未添加任何图像：${why}`,
   tooManyAnnotations: '标注文件对本页面来说太大。请每次添加一个子文件夹，或使用命令“assay teach”。',
   addImages: '试检图像',
   folderInput: '图像文件夹',

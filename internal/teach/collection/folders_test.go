@@ -1,0 +1,47 @@
+package collection
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	goimage "image"
+	"image/png"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestLabelFoldersReadsPackedMasksWithinTheNodesLimits(t *testing.T) {
+	h := handlers{Host: &api.Host{Env: &api.Env{MaxPixels: 100 * 100}}}
+	label := func(maskPath string, side int) (*assayv1.LabelFoldersResponse, error) {
+		mask := goimage.NewGray(goimage.Rect(0, 0, side, side))
+		mask.Pix[side+2] = 255
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		if err := errors.Join(png.Encode(w, mask), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return h.LabelFolders(t.Context(), &assayv1.LabelFoldersRequest{Files: []*assayv1.FolderFile{
+			{Path: "p/train/good/0.png"},
+			{Path: "p/test/crack/0.png", Width: uint32(side), Height: uint32(side)},
+			{Path: maskPath, Gzip: packed.Bytes()},
+		}})
+	}
+	const maskPath = "p/ground_truth/crack/0_mask.png"
+	got, err := label(maskPath, 50)
+	if err != nil || len(got.GetImages()) != 1 || len(got.GetReserved()) != 1 {
+		t.Fatalf("got %v and %v, want one image for teaching and one for testing", got, err)
+	}
+	if crack := got.GetReserved()[0]; crack.GetPath() != "p/test/crack/0.png" || crack.GetBoxes()[0].GetX1() != 2 {
+		t.Errorf("got %v, want the crack with the box of its mask", crack)
+	}
+	if _, err := label(maskPath, 200); !errors.Is(err, inspection.ErrInvalid) {
+		t.Errorf("a mask with too many pixels: got %v, want a refusal", err)
+	}
+	if _, err := label("../0_mask.png", 50); err == nil || !strings.Contains(err.Error(), "is not valid") {
+		t.Errorf("a path that leads out of the folder: got %v, want a refusal", err)
+	}
+}
