@@ -49,6 +49,8 @@ type Task interface {
 // TaskOptions describes a task's priority, deadline and cost to the scheduler.
 type TaskOptions struct {
 	Priority inspection.Priority
+	Line     string // Line names the production line whose share of the device the task uses.
+	Origin   inspection.Origin
 	Deadline time.Time // zero if the task has no deadline
 	// Source and Bytes are used to predict how long Fill will spend decoding the image. Bytes is 0 if there is nothing
 	// to decode.
@@ -56,8 +58,10 @@ type TaskOptions struct {
 	Bytes  int
 	// Following is how many more tasks the same frame will queue later, for example one for each remaining tile.
 	Following int
-	// Standing summarises how often this node and the frame's camera have recently missed deadlines. An overloaded node
-	// uses it to treat its cameras fairly.
+	// Continues is true if the frame queues its next step as soon as this task has run.
+	Continues bool
+	// Standing summarises how often the frame's line and camera have recently missed deadlines. An overloaded node uses
+	// it to treat the cameras of a line fairly.
 	Standing schedule.Standing
 	// Reservation is the capacity that was reserved for this sample before it was queued, or nil.
 	Reservation *schedule.Reservation[Session]
@@ -67,6 +71,23 @@ type TaskOptions struct {
 }
 
 func (o TaskOptions) yields() bool { return schedule.Yields(o.Priority, o.Deadline) }
+
+// ofFrame returns only those options that all tasks of a frame have in common.
+func (o TaskOptions) ofFrame() TaskOptions {
+	return TaskOptions{Priority: o.Priority, Line: o.Line, Origin: o.Origin, Deadline: o.Deadline}
+}
+
+// reservation returns a reservation for n tasks with these options.
+func (o TaskOptions) reservation(n int) schedule.Reservation[Session] {
+	return schedule.Reservation[Session]{
+		Priority:  o.Priority,
+		Line:      o.Line,
+		Deadline:  o.Deadline,
+		Source:    o.Source,
+		Bytes:     o.Bytes,
+		Remaining: n,
+	}
+}
 
 // Batcher implements dynamic batching: it queues samples, groups the samples of one session into batches, and returns
 // each result to its caller. schedule.Queue decides what runs next. A sample is not started if it has been cancelled or
@@ -250,11 +271,14 @@ func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sampl
 	return schedule.Sample[Session, *request]{
 		Session:   session,
 		Priority:  o.Priority,
+		Line:      o.Line,
+		Origin:    o.Origin,
 		Deadline:  o.Deadline,
 		Arrival:   arrival,
 		Source:    o.Source,
 		Bytes:     o.Bytes,
 		Following: o.Following,
+		Continues: o.Continues,
 		Standing:  o.Standing,
 	}
 }

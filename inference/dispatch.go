@@ -70,7 +70,7 @@ func (l *loadedModel) forecastOn(
 		Wait:  stage.Wait + max(0, run.Wait-stage.Done()),
 		Takes: stage.Takes + run.Takes,
 		Each:  max(stage.Each, run.Each),
-	}, run.Wait == 0
+	}.WithGuestLimitOf(run).WithGuestLimitOf(stage), run.Wait == 0
 }
 
 // stagedSource tells the scheduler that a sample is already preprocessed, and only needs to be copied into a batch.
@@ -140,12 +140,8 @@ func (t *dispatcher) do(ctx context.Context, opts TaskOptions, task Task) error 
 	opts.Standing = schedule.Standing{}
 	if opts.Reservation == nil {
 		var release func()
-		one := schedule.Reservation[Session]{
-			Priority:  opts.Priority,
-			Deadline:  opts.Deadline,
-			Remaining: 1,
-			Arrived:   true,
-		}
+		one := opts.reservation(1)
+		one.Arrived = true
 		opts.Reservation, release = t.reserve(one)
 		defer release()
 	}
@@ -154,7 +150,7 @@ func (t *dispatcher) do(ctx context.Context, opts TaskOptions, task Task) error 
 		r.device.batcher.metrics.countRejection(opts.Priority, err)
 		return err
 	}
-	defer r.stagingSlots.release(opts.slotPriority())
+	defer r.stagingSlots.release(opts)
 	buffer, slots := r.stagingBuffer()
 	defer r.buffers.Put(buffer)
 	if err := t.stage(ctx, opts, task, slots); err != nil {
@@ -203,7 +199,8 @@ func (t *dispatcher) runOrFailOver(ctx context.Context, opts TaskOptions, task T
 		deviceErr = err
 		t.failedOver.Store(true)
 	}
-	onCPU := TaskOptions{Priority: opts.Priority, Deadline: opts.Deadline, model: opts.model}
+	onCPU := opts.ofFrame()
+	onCPU.model = opts.model
 	_, err := runStaged(ctx, t.model.cpu, onCPU, task, slots)
 	onlyThisSample := deviceErr != nil && r.live.Err() == nil && !errors.Is(deviceErr, inspection.ErrClosed)
 	if err == nil && onlyThisSample && r.failures.add(deviceErr) {
@@ -245,6 +242,7 @@ func (r *replica) stagingBuffer() (buffer *[]byte, slots [][]byte) {
 func (t *dispatcher) stage(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
 	opts.Deadline, _ = t.latestAdmission(opts)
 	opts.Following = 0
+	opts.Continues = false
 	opts.Reservation = nil
 	s := &stagingTask{
 		task:  task,

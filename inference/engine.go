@@ -65,6 +65,7 @@ type Engine struct {
 	limits       imaging.Limits
 	tileSlots    *prioritySemaphore // limits how many decoded frames are being cut into tiles or regions
 	fairness     fairness
+	guests       guests
 	frameImages  imagePool
 
 	devices []*device // all devices in the configured order, including the CPU
@@ -177,6 +178,13 @@ func New(
 // ErrReduced, ErrClosed or ctx's error. A missing template is not an error: it results in a judgement with
 // inspection.ReasonReference.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	if job.Origin == inspection.OriginGuest {
+		leave, err := e.guests.admit(e.forecast(&job))
+		if err != nil {
+			return inspection.Judgement{}, err
+		}
+		defer leave()
+	}
 	if job.Priority == inspection.PriorityLine || !job.Deadline.IsZero() {
 		defer close(e.editor.noteFrame())
 	}
@@ -249,12 +257,17 @@ func taskOptionsOf(job *inspection.Job) TaskOptions {
 		View:   job.Frame.View,
 		Format: job.Frame.Image.Format,
 	}
-	return TaskOptions{
+	opts := TaskOptions{
 		Priority: job.Priority,
+		Origin:   job.Origin,
 		Deadline: job.Deadline,
 		Source:   source,
 		Bytes:    job.Frame.Image.Data.Len(),
 	}
+	if job.Priority == inspection.PriorityLine {
+		opts.Line = job.Frame.Key.Line
+	}
+	return opts
 }
 
 // encodeHeatmap converts an anomaly map to the heatmap format that is stored with results. It returns nil if m is nil.

@@ -54,7 +54,7 @@ func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
 		if err := slots.acquire(t.Context(), opts, latest); err != nil {
 			return err
 		}
-		defer slots.release(opts.Priority)
+		defer slots.release(opts)
 		if err := run(opts); err != nil {
 			return err
 		}

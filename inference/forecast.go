@@ -13,6 +13,15 @@ import (
 // The result is zero if no estimate is possible: the recipe is not prepared, its model has not been timed yet, or the
 // image is invalid.
 func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
+	f := e.forecast(&job)
+	if f.LimitsGuests {
+		f.GuestRoom = max(f.GuestRoom-e.guests.count(), 0)
+	}
+	return f
+}
+
+// forecast is like Forecast, but its GuestRoom includes the guests that are in flight.
+func (e *Engine) forecast(job *inspection.Job) inspection.Forecast {
 	if job.Recipe == nil {
 		return inspection.Forecast{}
 	}
@@ -22,7 +31,7 @@ func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
 	if in == nil {
 		return inspection.Forecast{}
 	}
-	opts := taskOptionsOf(&job)
+	opts := taskOptionsOf(job)
 	if in.model == nil {
 		return e.forecastTools(in, opts)
 	}

@@ -48,7 +48,8 @@ func (noTask) Release()                                              {}
 
 func curveOf(d st.Device) (c schedule.Curve) {
 	for _, size := range d.Sizes {
-		c = append(c, schedule.Point{Size: size, Expected: d.Takes(size), P99: d.Takes(size)})
+		takes := d.Takes(size)
+		c = append(c, schedule.Point{Size: size, Expected: takes, P99: takes})
 	}
 	return c
 }

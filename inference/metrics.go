@@ -194,6 +194,12 @@ var (
 		[]string{"device"},
 		nil,
 	)
+	lineBusyDesc = prometheus.NewDesc(
+		"assay_device_line_seconds_total",
+		"Time that a device has worked for a production line. Its rate is the line's part of the device's time.",
+		[]string{"device", "line"},
+		nil,
+	)
 	deviceFallbackDesc = prometheus.NewDesc("assay_model_device_fallback",
 		"1 for each device that a loaded model should use and cannot.", []string{"model", "version", "device"}, nil)
 )
@@ -205,6 +211,7 @@ type deviceCollector struct{ engine *Engine }
 func (deviceCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- deviceUpDesc
 	out <- deviceBusyDesc
+	out <- lineBusyDesc
 	out <- deviceFallbackDesc
 }
 
@@ -217,8 +224,12 @@ func (c deviceCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(deviceUpDesc, prometheus.GaugeValue, up, d.ID, strings.ToValidUTF8(d.Name, "?"))
 	}
-	for id, busy := range c.engine.Usage().Busy {
+	usage := c.engine.Usage()
+	for id, busy := range usage.Busy {
 		out <- prometheus.MustNewConstMetric(deviceBusyDesc, prometheus.CounterValue, busy.Seconds(), id)
+		for line, busy := range usage.BusyFor[id] {
+			out <- prometheus.MustNewConstMetric(lineBusyDesc, prometheus.CounterValue, busy.Seconds(), id, line)
+		}
 	}
 	// Deduplicate the series, because a model can be open twice: once for recipes, and once for clients that send raw
 	// tensors.

@@ -1,7 +1,9 @@
 package inference
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -15,9 +17,10 @@ import (
 // prioritySemaphore bounds memory use. A frame must acquire a slot before it gets a large buffer, such as a decoded
 // image or an input tensor. Each priority has its own slots, so that slow bulk work cannot block a production line.
 //
-// Slots are granted in order of arrival, except when frames are finishing late; see slotPool.next.
+// The production lines share the slots by the rule of schedule.Shares. Within a line, slots are granted in order of
+// arrival, except when frames are finishing late; see slotPool.next.
 type prioritySemaphore struct {
-	limit int // maximum number of waiting frames in each priority
+	limit int // limit is the number of waiting frames at which a priority is full.
 	// purpose completes the error message "N frames wait already ...", for example with "for cuda:0".
 	purpose string
 
@@ -28,13 +31,24 @@ type prioritySemaphore struct {
 // slotPool tracks the semaphore slots and the waiting frames of one priority.
 type slotPool struct {
 	size, used int
-	waiting    []*slotWaiter
+	shares     *schedule.Shares
+	// waiting has the waiting frames of each line, in order of arrival. It has no empty entries.
+	waiting map[*schedule.Account][]*slotWaiter
+	// holders has the account of each line that holds slots, with their number.
+	holders map[string]slotHolder
 	// takes estimates how long a frame occupies a slot. It is a moving average over successfully judged frames, and is
 	// 0 until the first has finished.
 	takes time.Duration
 }
 
+type slotHolder struct {
+	account *schedule.Account
+	slots   int
+}
+
 type slotWaiter struct {
+	line     string
+	arrival  time.Time
 	deadline time.Time
 	budget   time.Duration
 	standing schedule.Standing
@@ -46,7 +60,12 @@ type slotWaiter struct {
 func newPrioritySemaphore(inFlight, waiting int, purpose string) *prioritySemaphore {
 	g := &prioritySemaphore{limit: waiting, purpose: purpose}
 	for i := range g.pools {
-		g.pools[i].size = inFlight
+		g.pools[i] = slotPool{
+			size:    inFlight,
+			shares:  schedule.NewShares(inFlight),
+			waiting: map[*schedule.Account][]*slotWaiter{},
+			holders: map[string]slotHolder{},
+		}
 	}
 	return g
 }
@@ -63,27 +82,38 @@ func (g *prioritySemaphore) acquire(ctx context.Context, opts TaskOptions, lates
 	p := g.poolOf(opts.slotPriority())
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if p.used < p.size {
-		p.used++
+	now := time.Now()
+	account := p.shares.Account(opts.Line, now)
+	if len(p.waiting) == 0 && p.used < p.size {
+		p.take(opts.Line, account, now)
 		return nil
 	}
-	if len(p.waiting) >= g.limit {
-		return fmt.Errorf("%w: %d frames wait already %s", inspection.ErrOverloaded, g.limit, g.purpose)
+	waiting := 0
+	for _, frames := range p.waiting {
+		waiting += len(frames)
 	}
-	w := &slotWaiter{opts.Deadline, time.Until(opts.Deadline), opts.Standing, make(chan struct{})}
-	p.waiting = append(p.waiting, w)
+	if !inspection.HasRoom(g.limit, waiting, len(p.waiting[account]), len(p.waiting)) {
+		return fmt.Errorf("%w: %d frames wait already %s", inspection.ErrOverloaded, waiting, g.purpose)
+	}
+	w := &slotWaiter{opts.Line, now, opts.Deadline, opts.Deadline.Sub(now), opts.Standing, make(chan struct{})}
+	p.waiting[account] = append(p.waiting[account], w)
+	account.Enqueue()
+	p.grant(now)
 	err := func() error {
 		g.mu.Unlock()
 		defer g.mu.Lock()
 		return w.await(ctx, latest)
 	}()
-	if err == nil {
-		return nil
-	}
-	if at := slices.Index(p.waiting, w); at >= 0 {
-		p.waiting = slices.Delete(p.waiting, at, at+1)
-	} else {
-		p.handOver() // A slot was granted just as this frame stopped waiting. Pass the slot to the next frame.
+	switch at := slices.Index(p.waiting[account], w); {
+	case err == nil:
+	case at < 0:
+		p.release(opts.Line) // A slot was granted just as this frame stopped waiting. Pass the slot to the next frame.
+	case errors.Is(err, inspection.ErrDeadline):
+		p.dequeue(account, at)
+		account.Lose()
+	default:
+		p.dequeue(account, at)
+		account.Cancel()
 	}
 	return err
 }
@@ -108,11 +138,18 @@ func (w *slotWaiter) await(ctx context.Context, latest func() (time.Time, bool))
 	}
 }
 
-// release frees a slot.
-func (g *prioritySemaphore) release(priority inspection.Priority) {
+// release frees the slot that was acquired with these options.
+func (g *prioritySemaphore) release(opts TaskOptions) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.poolOf(priority).handOver()
+	g.poolOf(opts.slotPriority()).release(opts.Line)
+}
+
+// uses returns each production line's use of the slots.
+func (g *prioritySemaphore) uses() []schedule.Use {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.poolOf(inspection.PriorityLine).shares.Uses(time.Now())
 }
 
 // observe updates the average time for which a frame occupies a slot. Call it only for fully judged frames.
@@ -127,28 +164,72 @@ func (g *prioritySemaphore) observe(opts TaskOptions, took time.Duration) {
 	p.takes += (took - p.takes) / frames
 }
 
-// handOver passes a slot that has just been released to a waiting frame. If no frame is waiting, the slot becomes free.
-func (p *slotPool) handOver() {
-	if len(p.waiting) == 0 {
-		p.used--
-		return
-	}
-	at := p.next(time.Now())
-	close(p.waiting[at].granted)
-	p.waiting = slices.Delete(p.waiting, at, at+1)
+// take gives a slot to a line.
+func (p *slotPool) take(line string, account *schedule.Account, now time.Time) {
+	h := p.holders[line]
+	h.account = cmp.Or(h.account, account)
+	h.slots++
+	p.holders[line] = h
+	p.used++
+	p.shares.Hold(h.account, 1, 1, now)
 }
 
-// next returns the index of the waiting frame that gets the next free slot. Normally that is the oldest frame. Under
-// overload, the oldest would probably be late anyway, so next chooses by time remaining and by fairness between
-// cameras.
-func (p *slotPool) next(now time.Time) (best int) {
-	first := p.waiting[0]
-	if !first.standing.Contended() || p.takes == 0 || p.allFit(now) {
+// release takes a slot back from a line, and passes it on to a waiting frame.
+func (p *slotPool) release(line string) {
+	now := time.Now()
+	h := p.holders[line]
+	h.slots--
+	if p.holders[line] = h; h.slots == 0 {
+		delete(p.holders, line)
+	}
+	p.used--
+	p.shares.Release(h.account, 1, 1, now)
+	p.grant(now)
+}
+
+func (p *slotPool) dequeue(account *schedule.Account, at int) {
+	if p.waiting[account] = slices.Delete(p.waiting[account], at, at+1); len(p.waiting[account]) == 0 {
+		delete(p.waiting, account)
+	}
+}
+
+// grant gives slots to the waiting lines with the lowest debts, as long as there are slots for them.
+//
+// A frame keeps its slot through all its regions or tiles, which is much longer than one batch. So a line within its
+// share need not wait for another line's slot, and up to twice p.size slots can be in use.
+func (p *slotPool) grant(now time.Time) {
+	p.shares.Advance(now)
+	for len(p.waiting) > 0 {
+		var first *schedule.Account
+		for a, frames := range p.waiting {
+			if first == nil || a.Precedes(first) ||
+				!first.Precedes(a) && frames[0].arrival.Before(p.waiting[first][0].arrival) {
+				first = a
+			}
+		}
+		if p.used >= 2*p.size || p.used >= p.size && !p.shares.MayExceed(first) {
+			return
+		}
+		at := p.next(p.waiting[first], now)
+		w := p.waiting[first][at]
+		p.dequeue(first, at)
+		first.Serve(1)
+		p.take(w.line, first, now)
+		close(w.granted)
+	}
+}
+
+// next returns the index of the frame that gets the next slot, among the waiting frames of one line. Normally that is
+// the oldest frame. Under overload, the oldest would probably be late anyway, so next chooses by time remaining and by
+// fairness between cameras.
+func (p *slotPool) next(waiting []*slotWaiter, now time.Time) (best int) {
+	first := waiting[0]
+	if !first.standing.Contended() || p.takes == 0 || p.allFit(waiting, now) {
 		return 0
 	}
 	enough := p.takes + p.takes/2
 	highest := math.Inf(-1)
-	for i, w := range p.waiting {
+	for i, w := range waiting {
 		left := w.deadline.Sub(now)
 		if left < p.takes || !schedule.SimilarBudgets(w.budget, first.budget) {
 			continue
@@ -161,8 +242,8 @@ func (p *slotPool) next(now time.Time) (best int) {
 }
 
 // allFit reports whether all waiting frames are expected to meet their deadlines if served in order of arrival.
-func (p *slotPool) allFit(now time.Time) bool {
-	for i, w := range p.waiting {
+func (p *slotPool) allFit(waiting []*slotWaiter, now time.Time) bool {
+	for i, w := range waiting {
 		// Assume the worst case, in which the other slots have only just been taken.
 		ends := p.takes * time.Duration(1+(i+p.size-1)/p.size)
 		if !w.deadline.IsZero() && w.deadline.Sub(now) < ends {

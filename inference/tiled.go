@@ -106,16 +106,10 @@ func followingTiles(opts TaskOptions, in *instance, g tiling.Grid) schedule.Rese
 		return schedule.Reservation[Session]{}
 	}
 	r := g.Tiles[len(g.Tiles)-1]
-	source := opts.Source
-	source.Format = inspection.FormatRaw
-	source.Tile = true
-	return schedule.Reservation[Session]{
-		Priority:  opts.Priority,
-		Deadline:  opts.Deadline,
-		Source:    source,
-		Bytes:     r.Dx() * r.Dy() * in.model.specs[0].Colour.Components(),
-		Remaining: len(g.Tiles) - 1,
-	}
+	opts.Source.Format = inspection.FormatRaw
+	opts.Source.Tile = true
+	opts.Bytes = r.Dx() * r.Dy() * in.model.specs[0].Colour.Components()
+	return opts.reservation(len(g.Tiles) - 1)
 }
 
 // newTiledFrame returns a frame with a reference count of 1. The caller must have acquired a slot from
@@ -183,6 +177,7 @@ func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 func (f *tiledFrame) runTile(ctx context.Context, at int) error {
 	opts := f.opts
 	opts.Following = len(f.grid.Tiles) - 1 - at
+	opts.Continues = at == 0
 	if at > 0 {
 		tiles := followingTiles(opts, f.in, f.grid)
 		opts.Source = tiles.Source
@@ -223,7 +218,7 @@ func (f *tiledFrame) release() {
 		return
 	}
 	f.sharedImage.Close()
-	f.engine.tileSlots.release(f.opts.slotPriority())
+	f.engine.tileSlots.release(f.opts)
 	f.Release()
 }
 

@@ -612,7 +612,7 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 		}
 		// Bulk work has its own slots, so it need not wait for production frames.
 		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityBulk}, never))
-		g.release(inspection.PriorityLine)
+		g.release(TaskOptions{})
 		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, never))
 		if n := len(g.snapshot()[inspection.PriorityLine].waiting); n != 0 {
 			t.Errorf("%d are counted as waiting", n)
@@ -655,7 +655,7 @@ func TestReplayHoldsUpNoFrameWithADeadline(t *testing.T) {
 		late := TaskOptions{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(time.Second)}
 		latest := func() (time.Time, bool) { return late.Deadline, true }
 		mustSucceed(t, g.acquire(t.Context(), late, latest))
-		time.AfterFunc(time.Millisecond, func() { g.release(late.slotPriority()) })
+		time.AfterFunc(time.Millisecond, func() { g.release(late) })
 		// The slot is now taken, so this second task with a deadline waits for the release above.
 		mustSucceed(t, g.acquire(t.Context(), late, latest))
 	})

@@ -79,7 +79,8 @@ func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
 		})
 		if at < 0 {
 			at = len(groups)
-			opts := TaskOptions{Priority: frame.Priority, Deadline: frame.Deadline, Source: frame.Source}
+			opts := frame.ofFrame()
+			opts.Source = frame.Source
 			opts.Source.Format = inspection.FormatRaw
 			opts.Source.Tool = g.Tool
 			opts.editor = frame.editor
@@ -96,17 +97,6 @@ func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
 	return groups
 }
 
-// reservation returns a request for the scheduler to reserve time for n of the group's regions.
-func (g *toolGroup) reservation(n int) schedule.Reservation[Session] {
-	return schedule.Reservation[Session]{
-		Priority:  g.opts.Priority,
-		Deadline:  g.opts.Deadline,
-		Source:    g.opts.Source,
-		Bytes:     g.opts.Bytes,
-		Remaining: n,
-	}
-}
-
 // forecastTools estimates how long a recipe with tools would take for one frame. It adds up the time for decoding and
 // for each group of regions. The result is zero until every model in the recipe has been timed.
 func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Forecast {
@@ -114,7 +104,7 @@ func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Foreca
 	regions, sets := planTools(in, opts.Source.View)
 	for _, g := range append(groupTasks(regions, opts), groupTasks(in.expectedObjects(sets), opts)...) {
 		var f inspection.Forecast
-		if following := g.reservation(g.opts.Following); g.model == nil {
+		if following := g.opts.reservation(g.opts.Following); g.model == nil {
 			f = e.batcher.Forecast(stagingSession{}, g.opts, following)
 		} else {
 			_, f = g.model.chooseReplica(g.opts, following)
@@ -125,6 +115,7 @@ func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Foreca
 		total.Wait = max(total.Wait, f.Wait)
 		total.Takes += f.Takes
 		total.Each += f.Each
+		total = total.WithGuestLimitOf(f)
 	}
 	return total
 }
@@ -148,6 +139,9 @@ func (e *Engine) inspectTools(
 	f.optics = job.Frame.Optics()
 	f.regions, f.objectSets = planTools(in, f.opts.Source.View)
 	f.groups = groupTasks(f.regions, f.opts)
+	for _, g := range f.groups {
+		g.opts.Continues = len(f.objectSets) > 0
+	}
 	endReservations := reserveGroups(f.groups)
 	defer endReservations()
 	if err := e.tileSlots.acquire(ctx, f.opts, f.latestAdmission); err != nil {
@@ -192,8 +186,8 @@ func reserveGroups(groups []*toolGroup) (release func()) {
 	var releases []func()
 	for _, g := range groups {
 		if g.model != nil {
-			g.dispatcher = g.model.newDispatcher(g.opts, g.reservation(g.opts.Following))
-			g.opts.Reservation, release = g.dispatcher.reserve(g.reservation(len(g.regions)))
+			g.dispatcher = g.model.newDispatcher(g.opts, g.opts.reservation(g.opts.Following))
+			g.opts.Reservation, release = g.dispatcher.reserve(g.opts.reservation(len(g.regions)))
 			releases = append(releases, release)
 		}
 	}
@@ -208,6 +202,7 @@ func reserveGroups(groups []*toolGroup) (release func()) {
 // deadline than the frame, to leave enough time for the slowest model.
 func (f *toolFrame) locateOptions() TaskOptions {
 	opts := f.opts
+	opts.Continues = true
 	for _, g := range f.groups {
 		if g.dispatcher == nil {
 			continue
@@ -436,7 +431,7 @@ func (f *toolFrame) release() {
 		return
 	}
 	f.engine.frameImages.put(f.pixels)
-	f.engine.tileSlots.release(f.opts.slotPriority())
+	f.engine.tileSlots.release(f.opts)
 	f.image.Data.Release()
 	f.engine.releaseInstance(f.in)
 }

@@ -20,6 +20,9 @@ type Usage struct {
 	// Busy is how long each usable device has worked, keyed by device ID. For the CPU, it is the mean over the threads.
 	// For example, if one of four threads works for 2 s, Busy grows by 0.5 s.
 	Busy map[string]time.Duration
+	// BusyFor is how long each device has worked for each production line, keyed by device ID and then by line. A line
+	// is forgotten after an hour without frames.
+	BusyFor map[string]map[string]time.Duration
 }
 
 // Usage returns the totals of the engine's work. It is cheap, and never waits for a device.
@@ -32,10 +35,16 @@ func (e *Engine) Usage() Usage {
 		Batches:          t.batches.Load(),
 		Samples:          t.samples.Load(),
 		Busy:             make(map[string]time.Duration, len(e.devices)),
+		BusyFor:          make(map[string]map[string]time.Duration, len(e.devices)),
 	}
 	for _, d := range e.devices {
-		if d.batcher != nil {
-			u.Busy[d.ID] = d.batcher.busy.elapsed()
+		if d.batcher == nil {
+			continue
+		}
+		u.Busy[d.ID] = d.batcher.busy.elapsed()
+		u.BusyFor[d.ID] = map[string]time.Duration{}
+		for _, use := range d.batcher.uses() {
+			u.BusyFor[d.ID][use.Line] = use.Total
 		}
 	}
 	return u

@@ -33,6 +33,7 @@ type Job struct {
 	Recipe   *Recipe
 	Model    ModelRef
 	Priority Priority
+	Origin   Origin
 	Received time.Time // Received is when the frame's last byte arrived, by the monotonic clock.
 	// Deadline is when the verdict must be sent, by the monotonic clock. Zero means no deadline.
 	Deadline time.Time
@@ -76,6 +77,19 @@ type Forecast struct {
 	Wait  time.Duration // queue time
 	Takes time.Duration // processing time
 	Each  time.Duration // Each is how much longer the wait becomes for each further frame of this kind.
+	// LimitsGuests is true if the node's own lines cannot wait for a run of this frame. The node then accepts only
+	// GuestRoom further frames with OriginGuest. Both are set only in the forecast for a forwarded frame.
+	LimitsGuests bool
+	GuestRoom    int
+}
+
+// WithGuestLimitOf returns f with the stricter of the two forecasts' limits on guests.
+func (f Forecast) WithGuestLimitOf(other Forecast) Forecast {
+	if other.LimitsGuests && (!f.LimitsGuests || other.GuestRoom < f.GuestRoom) {
+		f.LimitsGuests = true
+		f.GuestRoom = other.GuestRoom
+	}
+	return f
 }
 
 // Known reports whether there is a forecast at all.

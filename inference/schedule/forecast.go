@@ -12,6 +12,7 @@ import (
 type Reservation[K comparable] struct {
 	Session   K
 	Priority  inspection.Priority
+	Line      string
 	Deadline  time.Time // Deadline is zero if the samples have no deadline. They then run in order of arrival.
 	Source    Source    // Source and Bytes are used to predict the decoding time of one sample.
 	Bytes     int
@@ -34,8 +35,9 @@ func (q *Queue[K, V]) Release(p *Reservation[K]) {
 }
 
 // Forecast estimates when sample s would finish if it were added now. It takes the running and queued work into
-// account. The argument `following` describes the other samples of the same frame. The result is zero if the model's
-// run time has not been measured yet.
+// account, and the share of the sample's line. The argument `following` describes the other samples of the same frame.
+// The result is zero if the model's run time has not been measured yet. Its GuestRoom includes the guests that are
+// already in flight.
 func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now time.Time) inspection.Forecast {
 	t := q.clock(now)
 	e := q.estimates[s.Session]
@@ -43,11 +45,19 @@ func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now ti
 		return inspection.Forecast{}
 	}
 	q.initSample(s, t)
+	q.lines.Advance(now)
 	f := q.forecast(s, e, q.policy(), t)
 	if s.due != noDeadline && f.Done() > time.Duration(slackFraction*float64(s.due-t)) {
 		m := q.policy()
 		m.forThroughput = true
 		f = q.forecast(s, e, m, t)
+		if f.Done() > s.due-t {
+			m.byShares = true
+			f = q.forecast(s, e, m, t)
+		}
+	}
+	if s.Origin != inspection.OriginLocal {
+		f.GuestRoom, f.LimitsGuests = q.guestLimit(s, e, 1+following.Remaining, now)
 	}
 	if following.Remaining > 0 {
 		var tail backlog
@@ -64,6 +74,7 @@ func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now ti
 type batchPolicy struct {
 	executors     int
 	forThroughput bool
+	byShares      bool // byShares is true if not all samples can be in time, so that the lines' debts decide the order.
 	prefill       bool // see Config.Prefill
 }
 
@@ -101,10 +112,14 @@ func (q *Queue[K, V]) forecast(
 	m batchPolicy,
 	t time.Duration,
 ) (f inspection.Forecast) {
-	ahead, batchMates := q.backlogAhead(s, m, t)
+	ahead, batchMates := q.backlogAhead(s, m, q.precedenceOver(s, e, m), t)
 	all := weightedBacklog(ahead, priorityOf(s))
 	free := q.timeUntilFree(t)
 	f.Wait = startDelay(free, all)
+	if a := q.lines.accounts[s.Line]; priorityOf(s) == line && s.Line != "" && a != nil && q.lines.Above(a) {
+		// The other lines' future frames will overtake this sample.
+		f.Wait = time.Duration(float64(f.Wait) / q.lines.leftFor(a, q.epoch.Add(t)))
+	}
 	largest := e.current[e.efficient[len(e.efficient)-1]].Size
 	if f.Wait > 0 && e.lowersMeanLatency(e.efficient[len(e.efficient)-1], largest) {
 		batchMates = max(batchMates, q.meanRunningBatch(e)-1)
@@ -138,10 +153,11 @@ func (b *backlog) add(e *runEstimate, n int, fill time.Duration, m batchPolicy) 
 }
 
 // backlogAhead returns the work that is queued ahead of s, separately for each priority. It also returns the number of
-// queued samples that would share a batch with s.
+// queued samples that would share a batch with s. The argument `lines` may be nil.
 func (q *Queue[K, V]) backlogAhead(
 	s *Sample[K, V],
 	m batchPolicy,
+	lines *precedence,
 	t time.Duration,
 ) (ahead [numPriorities]backlog, batchMates int) {
 	priority := priorityOf(s)
@@ -151,6 +167,9 @@ func (q *Queue[K, V]) backlogAhead(
 			switch c {
 			case priority:
 				n, _ = slices.BinarySearchFunc(l.samples, s, compareDeadlines)
+				if lines != nil {
+					n = l.countAhead(n, lines, m)
+				}
 			case bulk:
 				n = l.withDeadline() // bulk samples without a deadline do not delay other work
 			}
@@ -168,11 +187,82 @@ func (q *Queue[K, V]) backlogAhead(
 		if !p.Deadline.IsZero() {
 			before = q.clock(p.Deadline) <= s.due
 		}
-		if e != nil && (before || c != priority) && (c == priority || !Yields(p.Priority, p.Deadline)) {
-			ahead[c].add(e, p.Remaining, q.predictFill(p, t), m)
+		if e == nil || c != priority && Yields(p.Priority, p.Deadline) {
+			continue
 		}
+		n := p.Remaining
+		fill := q.predictFill(p, t)
+		switch {
+		case c == priority && lines != nil:
+			n = lines.ahead(q.lines.accounts[p.Line], n, m.cost(e, fill), before)
+		case c == priority && !before:
+			n = 0
+		}
+		ahead[c].add(e, n, fill, m)
 	}
 	return ahead, batchMates
+}
+
+// cost returns the time of all executors that one sample needs in full batches, in seconds.
+func (m batchPolicy) cost(e *runEstimate, fill time.Duration) float64 {
+	return m.busyTime(time.Duration(e.minTimePerSample(m.executors)), fill/time.Duration(m.executors)).Seconds()
+}
+
+// precedence predicts how much work of each other line runs before a new sample.
+type precedence struct {
+	shares *Shares
+	own    *Account // own is the account of the new sample's line.
+	// debt is the debt that the sample's line will have when the sample has run.
+	debt     float64
+	byShares bool
+	// counted is the work of each other line that has been found to run first.
+	counted map[*Account]float64
+}
+
+// precedenceOver returns the precedence for a new sample, or nil if the order of the deadlines decides alone.
+func (q *Queue[K, V]) precedenceOver(s *Sample[K, V], e *runEstimate, m batchPolicy) *precedence {
+	own := q.lines.accounts[s.Line]
+	if own == nil {
+		own = &Account{}
+	}
+	isOther := func(a *Account) bool { return a != own }
+	if priorityOf(s) != line || s.Line == "" || !slices.ContainsFunc(q.waiting, isOther) &&
+		!slices.ContainsFunc(q.reservations, func(r *Reservation[K]) bool { return r.Line != s.Line }) {
+		return nil
+	}
+	samples := own.waiting + 1 + s.Following
+	return &precedence{
+		shares:   q.lines,
+		own:      own,
+		debt:     own.debt + float64(samples)*m.cost(e, s.fill),
+		byShares: m.byShares || q.lines.Above(own),
+		counted:  map[*Account]float64{},
+	}
+}
+
+// ahead returns how many of n samples of line a run before the new sample. Each of them has the given cost, and
+// `earlier` says whether their deadline comes first. Where the shares decide, another line runs first only until its
+// debt has reached that of the new sample's line.
+func (p *precedence) ahead(a *Account, n int, cost float64, earlier bool) int {
+	if a == nil || a == p.own || !p.byShares && !p.shares.Above(a) {
+		if earlier {
+			return n
+		}
+		return 0
+	}
+	n = min(n, int(max(p.debt-a.debt-p.counted[a], 0)/cost))
+	p.counted[a] += float64(n) * cost
+	return n
+}
+
+// countAhead returns how many of the lane's samples run before a new sample. The lane's first `earlier` samples have an
+// earlier deadline than the new sample.
+func (l *lane[K, V]) countAhead(earlier int, p *precedence, m batchPolicy) (n int) {
+	cost := m.cost(l.estimate, l.samples[0].fill)
+	for i, s := range l.samples {
+		n += p.ahead(s.account, 1, cost, i < earlier)
+	}
+	return n
 }
 
 // meanRunningBatch returns the mean number of samples in a model's running batches. The estimate e identifies the

@@ -3,18 +3,21 @@ package schedule
 import (
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // Next decides what an idle executor should do. The returned batch is considered to be running until the next call for
 // that executor.
 //
-// A batch contains samples of one session with adjacent deadlines. While all deadlines can be met, the earliest
-// deadline goes first. Under overload, the batch with the highest throughput goes first instead, so that one urgent
-// sample cannot force a small batch (see docs/adr/0009). Skipped samples stay in the queue. Bulk work without a
-// deadline is throttled; see Yields.
+// A batch contains samples of one session. While all deadlines can be met, the earliest deadline goes first. Under
+// overload, the lines that have used the executors least go first (see Shares). Within a line, the batch with the
+// highest throughput then goes first, so that one urgent sample cannot force a small batch (see docs/adr/0009). Skipped
+// samples stay in the queue. Bulk work without a deadline is throttled; see Yields.
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
 	q.finishBatch(executor, t)
+	q.lines.Advance(now)
 	var d Decision[K, V]
 	for priority := range q.lanes {
 		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
@@ -25,27 +28,40 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 		return d
 	}
 	first := l.samples[w.from]
+	r := &q.batches[executor]
+	if d.Wait = q.anticipate(r, first, w, t); d.Wait > 0 {
+		return d
+	}
 	priority := priorityOf(first)
 	yields := Yields(first.Priority, first.Deadline)
-	q.shares.charge(priority, w.duration)
+	q.classes.charge(priority, w.duration)
 	q.busyUntil[executor] = t + w.duration
-	q.batches[executor] = runningBatch{
+	*r = runningBatch{
 		priority: priority,
 		start:    t,
 		expected: w.duration,
 		estimate: l.estimate,
 		count:    w.count,
+		guest:    first.Origin == inspection.OriginGuest,
+		holds:    r.holds,
 	}
 	l.estimate.extendTrust(w.duration, t)
-	d.Batch = q.take(priority, l, w.from, w.from+w.count)
+	d.Batch = slices.Clone(l.samples[w.from : w.from+w.count])
+	q.take(d.Batch...)
 	for _, s := range d.Batch {
 		q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
 	}
 	if priority == line {
+		q.chargeLines(r, d.Batch, now)
 		l.estimate.calm.noteStart(first.executors > 1)
 	}
 	if !yields || t >= q.history.runningUntil {
 		d.Parallelism = l.estimate.parallelism(first.due-t-first.fill, t)
+	}
+	if r.guest && d.Parallelism != Serial {
+		if executors, _ := q.reserved(w.duration, now); executors > 0 {
+			d.Parallelism = Serial // A run on all threads would take the executors that this node's own lines need.
+		}
 	}
 	if yields {
 		q.lastYielding = t
@@ -81,8 +97,13 @@ func (q *Queue[K, V]) selectBatch(t time.Duration) (_ *lane[K, V], _ window, ret
 		}
 	}
 	for len(waiting) > 0 {
-		priority := q.shares.next(waiting, longest)
-		l := q.earliestLane(priority)
+		priority := q.classes.next(waiting, longest)
+		if priority == line {
+			if l, w := q.fairBatch(t); l != nil {
+				return l, w, 0
+			}
+		}
+		l := earliestLane(q.lanes[priority])
 		w := q.chooseBatch(l, t)
 		wait := q.batchDelay(l, w, t)
 		first := l.samples[w.from]
@@ -108,6 +129,11 @@ type runningBatch struct {
 	expected time.Duration
 	estimate *runEstimate // estimate predicts the run times of the batch's model.
 	count    int          // number of samples
+	guest    bool         // guest is true if the batch's first sample has inspection.OriginGuest.
+	holds    []hold
+	// continues is the line whose frame queues its next step when this batch has ended, or nil.
+	continues *Account
+	ended     time.Duration
 }
 
 // finishBatch marks an executor as idle. The batch's priority was charged the expected run time in advance, so
@@ -117,8 +143,10 @@ func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
 		return
 	}
 	q.busyUntil[executor] = idle
-	r := q.batches[executor]
-	q.shares.adjust(r.priority, t-r.start-r.expected)
+	r := &q.batches[executor]
+	r.ended = t
+	q.releaseLines(r, q.epoch.Add(t))
+	q.classes.adjust(r.priority, t-r.start-r.expected)
 }
 
 // FinishAll marks all executors as idle, without waiting for them to call Next.
@@ -134,21 +162,17 @@ func (q *Queue[K, V]) dropInfeasible(priority int, t time.Duration) []*Sample[K,
 	var out []*Sample[K, V]
 	for i := len(q.lanes[priority]) - 1; i >= 0; i-- {
 		l := q.lanes[priority][i]
-		n := 0
-		for n < len(l.samples) && q.infeasible(l.samples[n], l.estimate, t) {
-			q.noteDropped(l.samples[n], t)
-			n++
-		}
-		if n > 0 {
-			out = append(out, q.take(priority, l, 0, n)...)
+		for len(l.samples) > 0 && q.infeasible(l.samples[0], l.estimate, t) {
+			out = append(out, l.samples[0])
+			q.drop(l.samples[0], t)
 		}
 	}
 	return out
 }
 
-// earliestLane returns the lane (one session's queue) that contains the most urgent sample of a priority.
-func (q *Queue[K, V]) earliestLane(priority int) *lane[K, V] {
-	return slices.MinFunc(q.lanes[priority], func(a, b *lane[K, V]) int {
+// earliestLane returns the lane that contains the most urgent sample.
+func earliestLane[K comparable, V any](lanes []*lane[K, V]) *lane[K, V] {
+	return slices.MinFunc(lanes, func(a, b *lane[K, V]) int {
 		return compareDeadlines(a.samples[0], b.samples[0])
 	})
 }

@@ -12,7 +12,8 @@ import (
 // Config configures a Queue.
 type Config struct {
 	Executors int // how many batches may run at the same time; at least 1
-	// Depth is the maximum number of queued samples in each priority. It must be at least 1.
+	// Depth is the number of queued samples at which a priority is full. It must be at least 1. A full queue still
+	// accepts a production line that has less than its share of the places; see inspection.HasRoom.
 	Depth    int
 	MaxDelay time.Duration // how long a partial batch may wait for more samples; 0 disables waiting
 	// Prefill tells forecasts that an executor fills its next batch while the present batch runs. See Queue.Peek.
@@ -26,13 +27,18 @@ type Sample[K comparable, V any] struct {
 	Value    V
 	Session  K
 	Priority inspection.Priority
+	// Line names the production line whose share the sample uses. It and Origin matter only for PriorityLine.
+	Line     string
+	Origin   inspection.Origin
 	Deadline time.Time // Deadline is zero if the sample has no deadline.
 	Arrival  time.Time
 	Source   Source // Source and Bytes are used to predict the decoding time.
 	Bytes    int    // Bytes is the size of the encoded image, or 0 if there is nothing to decode.
 	// Following is the number of further samples, such as tiles, that will be added for the same frame.
 	Following int
-	// Standing says how often the node, and this sample's camera, have recently missed deadlines. It is set only if the
+	// Continues is true if the frame's next step is queued as soon as this sample has run.
+	Continues bool
+	// Standing says how often the line, and this sample's camera, have recently missed deadlines. It is set only if the
 	// sample is a whole frame that runs on a CPU.
 	Standing Standing
 	// PrefilledSize is the size of the batch into which the sample has already been written, or 0. A batch of that size
@@ -49,6 +55,7 @@ type Sample[K comparable, V any] struct {
 	// samples then queued or running, plus the remaining samples of this frame.
 	executors int
 	queued    bool
+	account   *Account // account is nil unless the sample has PriorityLine.
 }
 
 // budget returns the time from a sample's arrival to its deadline.
@@ -89,9 +96,14 @@ type Queue[K comparable, V any] struct {
 	batches   []runningBatch // each executor's current batch
 	estimates map[K]*runEstimate
 	fills     fillRates
-	shares    strideScheduler
-	lanes     [numPriorities][]*lane[K, V]
-	depth     [numPriorities]int
+	classes   strideScheduler
+	lines     *Shares
+	waiting   []*Account // waiting lists the lines that have queued samples.
+	guests    int        // guests counts the queued samples with inspection.OriginGuest.
+	// backlogSince is when the queue of production samples was last empty.
+	backlogSince time.Duration
+	lanes        [numPriorities][]*lane[K, V]
+	depth        [numPriorities]int
 	// parallelUntil is when the running multi-threaded batch is expected to finish. All executors are busy until then.
 	parallelUntil time.Duration
 	closed        bool
@@ -128,6 +140,7 @@ func New[K comparable, V any](config Config, now time.Time) (*Queue[K, V], error
 		epoch:     now,
 		estimates: map[K]*runEstimate{},
 		fills:     fillRates{},
+		lines:     NewShares(config.Executors),
 		busyUntil: slices.Repeat([]time.Duration{idle}, config.Executors),
 		batches:   make([]runningBatch, config.Executors),
 	}, nil
@@ -225,12 +238,16 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	if priority == line && s.Following == 0 {
 		e.calm.noteArrival(q.config.Executors, t)
 	}
+	s.account = nil
+	if priority == line {
+		s.account = q.lines.Account(s.Line, now)
+	}
 	switch {
 	case q.infeasible(s, e, t):
 		q.noteDropped(s, t)
 		return fmt.Errorf("%w: %v are left, decoding and running take %v",
 			inspection.ErrDeadline, s.due-t, q.minLatency(s, e, t))
-	case q.depth[priority] >= q.config.Depth && !q.overtakesYielding(s):
+	case !q.hasRoom(s):
 		return fmt.Errorf(
 			"%w: %d samples of class %s wait already",
 			inspection.ErrOverloaded,
@@ -239,7 +256,18 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 		)
 	}
 	if q.depth[priority] == 0 {
-		q.shares.join(priority)
+		q.classes.join(priority)
+	}
+	if a := s.account; a != nil {
+		if len(q.waiting) == 0 {
+			q.backlogSince = t
+		}
+		q.noteLocal(s, e, now)
+		a.demand.Add(q.policy().cost(e, s.fill), now)
+		if a.Enqueue(); a.waiting == 1 {
+			q.waiting = append(q.waiting, a)
+		}
+		q.countGuest(s, 1)
 	}
 	q.depth[priority]++
 	s.executors = q.depth[line] + q.running(line) + s.Following
@@ -248,6 +276,23 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	at, _ := slices.BinarySearchFunc(l.samples, s, compareDeadlines)
 	l.samples = slices.Insert(l.samples, at, s)
 	return nil
+}
+
+// hasRoom reports whether the queue has a place for s.
+func (q *Queue[K, V]) hasRoom(s *Sample[K, V]) bool {
+	depth := q.depth[priorityOf(s)]
+	if a := s.account; a != nil {
+		return inspection.HasRoom(q.config.Depth, depth, a.waiting, len(q.waiting))
+	}
+	return depth < q.config.Depth || q.overtakesYielding(s)
+}
+
+// countGuest adds n to the counts of queued guests, if s is a guest.
+func (q *Queue[K, V]) countGuest(s *Sample[K, V], n int) {
+	if s.account != nil && s.Origin == inspection.OriginGuest {
+		s.account.guests += n
+		q.guests += n
+	}
 }
 
 // compareDeadlines orders samples by deadline, and then by arrival time.
@@ -360,8 +405,18 @@ func (q *Queue[K, V]) Expire(s *Sample[K, V], now time.Time) bool {
 	if l == nil || !q.infeasible(s, l.estimate, q.clock(now)) {
 		return false
 	}
-	q.noteDropped(s, q.clock(now))
-	return q.Remove(s)
+	q.drop(s, q.clock(now))
+	return true
+}
+
+// drop removes a queued sample that can no longer meet its deadline.
+func (q *Queue[K, V]) drop(s *Sample[K, V], t time.Duration) {
+	q.noteDropped(s, t)
+	q.take(s)
+	if s.account != nil {
+		s.account.Lose()
+		q.forgetServedLines()
+	}
 }
 
 // Contains reports whether a sample is in the queue.
@@ -369,12 +424,14 @@ func (q *Queue[K, V]) Contains(s *Sample[K, V]) bool { return s.queued }
 
 // Remove takes a sample out of the queue, and reports whether it was queued.
 func (q *Queue[K, V]) Remove(s *Sample[K, V]) bool {
-	l := q.laneOf(s)
-	if l == nil {
+	if !s.queued {
 		return false
 	}
-	i := slices.Index(l.samples, s)
-	q.take(priorityOf(s), l, i, i+1)
+	q.take(s)
+	if s.account != nil {
+		s.account.Cancel()
+		q.forgetServedLines()
+	}
 	return true
 }
 
@@ -390,20 +447,22 @@ func (q *Queue[K, V]) laneOf(s *Sample[K, V]) *lane[K, V] {
 	return nil
 }
 
-// take removes and returns l.samples[i:j]. It deletes the lane if it becomes empty.
-func (q *Queue[K, V]) take(priority int, l *lane[K, V], i, j int) []*Sample[K, V] {
-	out := slices.Clone(l.samples[i:j])
-	for _, s := range out {
+// take removes queued samples of one lane. It deletes the lane if it becomes empty. The caller must tell the samples'
+// accounts why they no longer wait.
+func (q *Queue[K, V]) take(samples ...*Sample[K, V]) {
+	l := q.laneOf(samples[0])
+	priority := priorityOf(samples[0])
+	for _, s := range samples {
 		s.queued = false
+		q.countGuest(s, -1)
 	}
-	l.samples = slices.Delete(l.samples, i, j)
-	q.depth[priority] -= j - i
+	l.samples = slices.DeleteFunc(l.samples, func(s *Sample[K, V]) bool { return !s.queued })
+	q.depth[priority] -= len(samples)
 	if len(l.samples) == 0 {
 		q.lanes[priority] = slices.DeleteFunc(q.lanes[priority], func(o *lane[K, V]) bool {
 			return o == l
 		})
 	}
-	return out
 }
 
 // Len returns how many samples wait.
