@@ -174,6 +174,9 @@ func TestRoundTrips(t *testing.T) {
 			if f.Takes <= 0 || f.Wait < 0 || f.Each < 0 {
 				*f = inspection.Forecast{}
 			}
+			if f.GuestRoom = min(max(f.GuestRoom, 0), 1000); !f.LimitsGuests {
+				f.GuestRoom = 0
+			}
 		}, func(f inspection.Forecast) inspection.Forecast { return proto.ToForecast(wire(proto.FromForecast(f))) })
 	})
 	t.Run("Answer", func(t *testing.T) {

@@ -28,6 +28,7 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 		Calibration: int32(job.Frame.Calibration),
 		LocalTime:   FromLocalTime(job.Frame.LocalTime),
 		Expiry:      job.Frame.Expiry,
+		Guest:       job.Origin == inspection.OriginGuest,
 	}
 	if job.Recipe != nil {
 		m.RecipeDigest = job.Recipe.Digest
@@ -44,7 +45,11 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 	job := inspection.Job{
 		Frame:    ToFrame(ToKey(m.GetKey()), f.GetHeader(), image),
 		Priority: ToPriority(m.GetClass()),
+		Origin:   inspection.OriginPeer,
 		Received: received,
+	}
+	if m.GetGuest() {
+		job.Origin = inspection.OriginGuest
 	}
 	job.Frame.Key.Seq = m.GetKey().GetSeq()
 	job.Frame.Calibration = int(m.GetCalibration())
@@ -61,11 +66,15 @@ func FromForecast(f inspection.Forecast) *assayv1.Forecast {
 	if !f.Known() {
 		return nil
 	}
-	return &assayv1.Forecast{
+	m := &assayv1.Forecast{
 		QueueTime:         FromDuration(f.Wait),
 		ProcessingTime:    FromDuration(f.Takes),
 		QueueTimePerFrame: FromDuration(f.Each),
 	}
+	if f.LimitsGuests {
+		m.GuestRoom = new(uint32(max(f.GuestRoom, 0)))
+	}
+	return m
 }
 
 // ToForecast converts a message to a forecast. If any duration is negative, it returns the zero value, which means
@@ -78,6 +87,10 @@ func ToForecast(m *assayv1.Forecast) inspection.Forecast {
 	}
 	if min(f.Wait, f.Takes, f.Each) < 0 {
 		return inspection.Forecast{}
+	}
+	if m != nil && m.GuestRoom != nil {
+		f.LimitsGuests = true
+		f.GuestRoom = int(m.GetGuestRoom())
 	}
 	return f
 }

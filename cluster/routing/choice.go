@@ -31,6 +31,7 @@ type route struct {
 	quote   *quote
 	ranking *ranking
 	ready   cluster.ReadySet // ready is the set of recipes that the peer advertised when it was chosen.
+	origin  inspection.Origin
 	// cost is the estimated processing time that this frame adds to the peer's backlog.
 	cost            time.Duration
 	expectedLatency time.Duration
@@ -62,10 +63,13 @@ func (r *Router) choose(ctx context.Context, job inspection.Job, local inspectio
 		c.best = cmp.Or(c.trial(), c.best) //nolint:contextcheck // as above
 	}
 	if c.best == nil {
-		r.backlog.add(local.Each, c.now)
+		r.backlog.add(job.Frame.Key.Line, local.Each, c.now)
 		return nil
 	}
-	c.best.peer.backlog.add(c.best.cost, c.now)
+	if c.origin == inspection.OriginGuest {
+		c.best.quote.forecast.GuestRoom--
+	}
+	c.best.peer.backlog.add(job.Frame.Key.Line, c.best.cost, c.now)
 	c.best.peer.totalSent += c.best.cost
 	return c.best
 }
@@ -79,6 +83,8 @@ type choice struct {
 	local   inspection.Forecast
 	now     time.Time
 	left    time.Duration // time until the frame's deadline
+	// origin is what a peer is told about the frame. It is inspection.OriginGuest if this node could be in time.
+	origin inspection.Origin
 
 	drawn    []int         // the candidates' positions in the ranking, sorted
 	best     *route        // best is nil as long as this node is the best.
@@ -93,8 +99,10 @@ func (r *Router) compare(job inspection.Job, local inspection.Forecast) choice {
 	}
 	k := r.rankingFor(job, local, c.members, c.now)
 	c.ranking = k
-	c.bestTime = r.backlog.finishTime(local, c.now)
+	c.bestTime = r.backlog.finishTime(job.Frame.Key.Line, local, c.now)
+	c.origin = inspection.OriginPeer
 	if c.bestTime <= c.left {
+		c.origin = inspection.OriginGuest
 		c.bestTime -= time.Duration(minGain * float64(local.Takes))
 	}
 
@@ -166,7 +174,7 @@ func (c *choice) routeTo(member int) *route {
 	if (unusable || c.now.Sub(q.receivedAt) >= quoteTTL) && q.probes.due(c.now) {
 		r.probe(c.ranking, p, q, c.job, c.now)
 	}
-	if unusable {
+	if unusable || q.declines(c.origin) {
 		return nil
 	}
 	f := p.forecast(q, c.local, c.now)
@@ -176,8 +184,9 @@ func (c *choice) routeTo(member int) *route {
 		quote:           q,
 		ranking:         c.ranking,
 		ready:           p.member.Ready,
+		origin:          c.origin,
 		cost:            f.Each,
 		expectedLatency: latency,
-		expectedTime:    p.backlog.finishTime(f, c.now) + latency,
+		expectedTime:    p.backlog.finishTime(c.job.Frame.Key.Line, f, c.now) + latency,
 	}
 }

@@ -125,11 +125,12 @@ func (r *Router) suspend(p *peerState, reason string) {
 // callPeer sends a frame and updates the peer's state from the reply.
 func (r *Router) callPeer(ctx context.Context, job inspection.Job, t *route) attemptResult {
 	start := time.Now()
+	job.Origin = t.origin
 	answer, err := r.judgeGuarded(ctx, t.peer.conn, job, t.expectedLatency, false)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.peer.backlog.remove(t.cost)
+	t.peer.backlog.remove(job.Frame.Key.Line, t.cost)
 	if err != nil {
 		if ctx.Err() != nil {
 			r.frames.WithLabelValues(outcomeAbandoned).Inc()

@@ -24,41 +24,55 @@ const (
 	maxQuotes = 256
 )
 
-// workloadKey contains the digests of a recipe and a model. Frames with the same key are assumed to take about the same
-// time to inspect.
-type workloadKey struct{ recipe, model string }
+// workloadKey contains the digests of a recipe and a model, and a line's name. Frames with the same key are assumed to
+// take about the same time to inspect. The line matters because its share decides how long its frames wait.
+type workloadKey struct{ recipe, model, line string }
 
 func workloadOf(job inspection.Job) workloadKey {
-	return workloadKey{job.Recipe.Digest, job.Model.Digest}
+	return workloadKey{job.Recipe.Digest, job.Model.Digest, job.Frame.Key.Line}
 }
 
 // backlog tracks the unfinished frames that the router has assigned to one node, local or remote. It measures them by
 // how long they will delay later frames.
 type backlog struct {
-	pending   time.Duration // total cost of the unanswered frames
-	busyUntil time.Time     // when the node would finish the backlog if it had no other work
+	pending   map[string]time.Duration // pending is the total cost of each line's unanswered frames.
+	busyUntil time.Time                // when the node would finish the backlog if it had no other work
 }
 
-func (t *backlog) add(cost time.Duration, now time.Time) {
+func (t *backlog) add(line string, cost time.Duration, now time.Time) {
 	if t.busyUntil.Before(now) {
 		t.busyUntil = now
 	}
-	t.pending += cost
+	if t.pending == nil {
+		t.pending = map[string]time.Duration{}
+	}
+	t.pending[line] += cost
 	t.busyUntil = t.busyUntil.Add(cost)
 }
 
-func (t *backlog) remove(cost time.Duration) {
-	t.pending -= cost
-	if t.pending <= 0 {
-		*t = backlog{}
+func (t *backlog) remove(line string, cost time.Duration) {
+	if t.pending[line] > cost {
+		t.pending[line] -= cost
+		return
+	}
+	delete(t.pending, line)
+	if len(t.pending) == 0 {
+		t.busyUntil = time.Time{}
 	}
 }
 
-// finishTime returns a lower bound on the time that the node needs to finish one more frame.
-func (t *backlog) finishTime(f inspection.Forecast, now time.Time) time.Duration {
-	afterBacklog := t.busyUntil.Sub(now) + f.Each
+// finishTime returns a lower bound on the time that the node needs to finish one more frame of a line. Lines share a
+// node equally, so another line's backlog delays the frame at most as much as the line's own backlog does.
+func (t *backlog) finishTime(line string, f inspection.Forecast, now time.Time) time.Duration {
+	var ahead, overtaken time.Duration
+	for _, cost := range t.pending {
+		counted := min(cost, t.pending[line]+f.Each)
+		ahead += counted
+		overtaken += cost - counted
+	}
+	afterBacklog := t.busyUntil.Sub(now) - overtaken + f.Each
 	// Subtract half of one frame's processing time, because the frame being inspected is half done on average.
-	afterPending := t.pending - f.Takes/2 + f.Each
+	afterPending := ahead - f.Takes/2 + f.Each
 	return max(f.Done(), afterBacklog, afterPending)
 }
 
@@ -133,6 +147,11 @@ func (p *peerState) accepts(job inspection.Job, q *quote) bool {
 	m := &p.member
 	return m.Protocol == inspection.Protocol && m.GRPC != "" && !m.Draining && m.Ready.Has(job) &&
 		!(q.refused && q.readyAtRefusal == m.Ready)
+}
+
+// declines reports whether the peer's forecast says that it would decline a frame of the given origin.
+func (q *quote) declines(origin inspection.Origin) bool {
+	return origin == inspection.OriginGuest && q.forecast.LimitsGuests && q.forecast.GuestRoom <= 0
 }
 
 // hasOtherDevices reports whether the peer's devices have changed since the forecast in q, for example because a GPU

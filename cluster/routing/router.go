@@ -147,7 +147,7 @@ func (r *Router) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.backlog.remove(local.Each)
+		r.backlog.remove(job.Frame.Key.Line, local.Each)
 	}()
 	return r.local.Inspect(ctx, job)
 }

@@ -33,8 +33,12 @@ type fakeNode struct {
 	// the last moment, when the sender can no longer help. Without dropsLate, a peer ignores deadlines.
 	dropsLate bool
 
-	mu   sync.Mutex
-	free []time.Time // when each thread becomes free
+	// guestLimit, if it is set, is how many frames with inspection.OriginGuest the node has in flight at most.
+	guestLimit *int
+
+	mu     sync.Mutex
+	guests int
+	free   []time.Time // when each thread becomes free
 	// outdated, if set, is the processing time that the node forecasts until it runs its next frame.
 	outdated time.Duration
 	frames   int
@@ -72,11 +76,16 @@ func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {
 	if n.untimed && n.frames == 0 {
 		return inspection.Forecast{}
 	}
-	return inspection.Forecast{
+	f := inspection.Forecast{
 		Wait:  max(time.Until(n.free[n.earliestThread()]), 0),
 		Takes: cmp.Or(n.outdated, n.takes),
 		Each:  n.takes / time.Duration(len(n.free)),
 	}
+	if n.guestLimit != nil {
+		f.LimitsGuests = true
+		f.GuestRoom = max(*n.guestLimit-n.guests, 0)
+	}
+	return f
 }
 
 // enqueue books a thread for one frame, unless the frame would end after the deadline.
@@ -153,7 +162,13 @@ func (n *fakeNode) judge(
 		if !n.dropsLate {
 			job.Deadline = time.Time{}
 		}
+		guest := 0
+		if job.Origin == inspection.OriginGuest {
+			guest = 1
+		}
+		n.set(func() { n.guests += guest })
 		r.judgement, err = n.Inspect(ctx, job)
+		n.set(func() { n.guests -= guest })
 		if errors.Is(err, inspection.ErrDeadline) {
 			time.Sleep(time.Until(job.Deadline) - n.Forecast(job).Takes)
 			r.refusal = inspection.ReasonDeadline
@@ -488,11 +503,11 @@ func TestPeerForecastAges(t *testing.T) {
 		p := &peerState{member: cluster.Member{Load: inspection.Load{Wait: 100 * ms}}}
 		q := &quote{forecast: c.quoted, receivedAt: now.Add(-c.age)}
 		for range c.sent {
-			p.backlog.add(c.quoted.Each, now)
+			p.backlog.add("", c.quoted.Each, now)
 			p.totalSent += c.quoted.Each
 		}
 		f := p.forecast(q, local, now)
-		if got := p.backlog.finishTime(f, now); got != c.want {
+		if got := p.backlog.finishTime("", f, now); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
