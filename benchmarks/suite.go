@@ -100,6 +100,7 @@ const (
 	idGPUDeadlines   = "gpu-deadlines"
 	idGPUPrefill     = "gpu-prefill"
 	idOneCamera      = "one-camera"
+	idSteadyLine     = "steady-line"
 	idObjectsCPU     = "objects-cpu"
 	idObjectsGPU     = "objects-gpu"
 	idOverload       = "lasting-overload"
@@ -122,6 +123,9 @@ func benchmarks() []benchmark {
 	all := []benchmark{{id: idThroughput, run: throughput, repeated: true}}
 	for _, c := range scenarios() {
 		all = append(all, benchmark{id: c.id, scenario: c.name, run: c.run})
+	}
+	for _, c := range neighbours() {
+		all = append(all, benchmark{id: idSteadyLine, scenario: c.name, run: c.run})
 	}
 	return append(all, []benchmark{
 		{id: idOverload, run: lastingOverload},
