@@ -9302,6 +9302,15 @@ components:
             type: integer
             format: uint32
           description: The frames of this node's cameras that other nodes judged, keyed by the name of the judging node.
+        kept:
+          type: integer
+          description: The frames of this node's cameras that this node judged itself.
+          format: int64
+        lines:
+          type: array
+          items:
+            $ref: '#/components/schemas/LineActivity'
+          description: How long each device worked for each production line. The lines that the caller may not see have an empty name.
       description: The work of one node during about one second.
       required:
         - end
@@ -9313,6 +9322,8 @@ components:
         - samples
         - busySeconds
         - forwarded
+        - kept
+        - lines
     AdapterLink:
       type: object
       properties:
@@ -14416,6 +14427,23 @@ components:
         - name
         - number
         - room
+    LineActivity:
+      type: object
+      properties:
+        line:
+          type: string
+        device:
+          type: string
+          description: The device's ID.
+        seconds:
+          type: number
+          description: For the CPU, this is the mean over the inference threads.
+          format: float
+      description: The work of one device for one production line.
+      required:
+        - line
+        - device
+        - seconds
     LineEvent:
       type: object
       properties:

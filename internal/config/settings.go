@@ -226,7 +226,7 @@ type Inference struct {
 // Pipeline sets limits on accepting frames and on writing their results to the database.
 type Pipeline struct {
 	// The maximum number of frames being judged or recorded at the same time. Further frames are answered at once with
-	// reason OVERLOADED.
+	// reason OVERLOADED, unless their line has less than an equal share of the frames in flight.
 	InFlight int `koanf:"in_flight"`
 	// If a frame is delivered this many times without ever being answered, the node stops trying to judge it and
 	// answers with reason POISON.

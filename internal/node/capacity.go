@@ -1,6 +1,8 @@
 package node
 
 import (
+	"fmt"
+	"math"
 	"runtime"
 
 	"github.com/assay-vision/assay/inspection"
@@ -38,6 +40,21 @@ func capacityWarnings(stations []capacity.Station) (warnings []inspection.Proble
 		if w := s.Warning(); !w.IsZero() {
 			warnings = append(warnings, w)
 		}
+	}
+	return warnings
+}
+
+// excessWarnings names each line that loses frames because it asks for more than its share of a device.
+func excessWarnings(node string, excesses []inspection.Excess) (warnings []inspection.Problem) {
+	for _, e := range excesses {
+		warnings = append(warnings, inspection.Problemf("LINE_EXCEEDS_SHARE",
+			"%s, so its other frames are late; lower that line's rate, use a smaller model, or add another node", e).
+			With("production_line", e.Line).
+			With("node", node).
+			With("device", e.Device).
+			With("asks", fmt.Sprintf("%.1f", e.Asks)).
+			With("gets", fmt.Sprintf("%.1f", e.Gets)).
+			With("percent", math.Round(100*e.Part)))
 	}
 	return warnings
 }

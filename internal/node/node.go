@@ -289,6 +289,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Recorded = n.liveFrames.Recorded
 	n.capacity = n.newCapacityMeter() //nolint:contextcheck // its probes of peers end with the router
 	cfg.Answered = n.capacity.Observe
+	cfg.Excesses = n.engine.Excesses
 	cfg.IsDuplicate = n.store.TakeDuplicate
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup

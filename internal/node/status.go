@@ -82,6 +82,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
 	s.Warnings = append(s.Warnings, capacityWarnings(s.Capacity)...)
+	s.Warnings = append(s.Warnings, excessWarnings(n.cfg.Name(), n.engine.Excesses())...)
 	stopped, due := n.challengeStatus()
 	s.Warnings = append(s.Warnings, stopped...)
 	s.Notes = append(s.Notes, due...)

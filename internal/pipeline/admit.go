@@ -56,12 +56,17 @@ func (c *Coordinator) findOrAdd(job inspection.Job, checksum string) (f *inFligh
 	if f := c.frames[job.Frame.Key]; f != nil {
 		return f, true, nil
 	}
-	if len(c.frames) >= c.cfg.InFlight+c.cfg.CommitQueue {
+	line := job.Frame.Key.Line
+	hasSlot := inspection.HasRoom(c.cfg.InFlight, c.slots, c.slotsByLine[line], len(c.slotsByLine))
+	// If the slots are full, the many frames of another line must not crowd out a frame that still gets a slot.
+	isExempt := hasSlot && c.slots >= c.cfg.InFlight
+	if len(c.frames) >= c.cfg.InFlight+c.cfg.CommitQueue && !isExempt {
 		return nil, false, errFull
 	}
-	f = newInFlightFrame(job, checksum, c.slots < c.cfg.InFlight)
-	if f.hasSlot {
+	f = newInFlightFrame(job, checksum, hasSlot)
+	if hasSlot {
 		c.slots++
+		c.slotsByLine[line]++
 	}
 	if awaitsSerial(&f.job) {
 		c.pending.addUnidentified(f)
@@ -106,6 +111,10 @@ func (c *Coordinator) release(f *inFlightFrame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.slots--
+	line := f.job.Frame.Key.Line
+	if c.slotsByLine[line]--; c.slotsByLine[line] == 0 {
+		delete(c.slotsByLine, line)
+	}
 }
 
 // finish removes a frame from the in-flight set and wakes its waiters. Later redeliveries are looked up in the store.

@@ -30,13 +30,17 @@ type Config struct {
 	// CutOff returns a message if the node is cut off from the database and so may not pass parts, and "" otherwise. It
 	// may be nil, and must not block.
 	CutOff func() string
+	// Excesses, if set, lists the lines that are losing frames because they exceed their share of a device. It is called
+	// for each late frame, and must not block.
+	Excesses func() []inspection.Excess
 	// SharedStore is true if other nodes record frames in the same store.
 	SharedStore bool
 	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight limits how many frames are being judged at once, including frames that are past their deadline. This
 	// bounds the memory used for images. Any further frame gets the recipe's fallback verdict with the reason
-	// OVERLOADED, and is recorded without its image.
+	// OVERLOADED, and is recorded without its image. A line with less than its share of these frames is exempt; see
+	// inspection.HasRoom.
 	InFlight int
 	// PoisonAttempts is the delivery attempt (counting from 1) from which a node no longer runs the model on a frame.
 	// Cameras resend a frame until it is recorded, so a frame that crashes a node would otherwise do so again and

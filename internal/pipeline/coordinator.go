@@ -92,7 +92,9 @@ type Coordinator struct {
 	mu     sync.Mutex
 	frames map[inspection.FrameKey]*inFlightFrame
 	slots  int // slots is the number of frames that count towards the limit cfg.InFlight.
-	closed bool
+	// slotsByLine divides `slots` by production line. It has no zero entries.
+	slotsByLine map[string]int
+	closed      bool
 }
 
 // New returns a coordinator that judges frames with inspector and records them in store. The inspector's Inspect method must
@@ -130,6 +132,8 @@ func New(
 		baseline:  frozen.NewBaseline(store),
 		pending:   pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
 		frames:    map[inspection.FrameKey]*inFlightFrame{},
+
+		slotsByLine: map[string]int{},
 	}
 	c.inspectorCtx, c.abort[0] = context.WithCancel(context.Background())
 	c.storeCtx, c.abort[1] = context.WithCancel(context.Background())

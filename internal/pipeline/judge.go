@@ -23,6 +23,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	received := time.Since(f.job.Received)
 	c.metrics.receiveTime.Observe(received.Seconds())
 	defer func() {
+		c.explainExcess(&f.job, &j)
 		if f.job.Repeated && j.Source == inspection.SourceFallback {
 			// A repeated image may show the previous part, so an operator must not be asked to review it. Raise a
 			// fallback verdict of REVIEW to UNDETERMINED.
@@ -54,6 +55,19 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 				"the recipe's model was not ready in time"), answer
 		}
 		return c.fallbackJudgement(f.job, inspection.ReasonDeadline, "no judgement in time"), answer
+	}
+}
+
+// explainExcess adds the cause to the detail of a late judgement, if the frame's line exceeds its share of a device.
+func (c *Coordinator) explainExcess(job *inspection.Job, j *inspection.Judgement) {
+	isLate := j.Reason == inspection.ReasonDeadline || j.Reason == inspection.ReasonOverloaded
+	if !isLate || c.cfg.Excesses == nil || job.Priority != inspection.PriorityLine {
+		return
+	}
+	for _, excess := range c.cfg.Excesses() {
+		if excess.Line == job.Frame.Key.Line {
+			j.Detail = excess.String() + "; " + j.Detail
+		}
 	}
 }
 

@@ -119,6 +119,7 @@ withCluster(
     await expect.poll(() => valueOf(page, 'pc2', 'batch')).toBeGreaterThanOrEqual(1)
     await expect.poll(() => valueOf(page, 'pc2', 'busy')).toBeGreaterThan(20)
     await expect.poll(() => valueOf(page, 'pc1', 'wait')).toBeGreaterThan(0)
+    await expect(page.getByText('The database may lack results of node pc3')).toHaveCount(1)
     await review.screenshot('cluster-en')
     await flood.stop('SIGKILL')
     await expect(review.section('pc2')).toContainText(/judged for other nodes[1-9]/)
@@ -145,6 +146,11 @@ function mockedActivity(name: string, index: number, seconds: number): NodeActiv
       samples: frames,
       busySeconds: index ? { cpu: load } : { cpu: load / 3, 'cuda:0': load },
       forwarded: index ? { pc1: 7, ...(index === 1 && { pc3: 3, pc4: 1, pc5: 1 }) } : {},
+      kept: 21,
+      lines: [
+        { line: 'caps', device: index ? 'cpu' : 'cuda:0', seconds: index ? load : 0.25 },
+        ...(index ? [] : [{ line: 'boards', device: 'cuda:0', seconds: load - 0.25 }]),
+      ],
     }
   })
   return { name, now: time(0), intervals, error: '' }
@@ -174,5 +180,10 @@ test('the charts suit a single node, and sixteen nodes', async ({ node, page, re
   await expect(cellOf(page, 'pc1', 'busy')).toContainText('cuda:0')
   await expect(cellOf(page, 'pc2', 'forwards')).toHaveText('→ pc1 7→ pc3 3→ 2 more 2')
   await expect(rowOf(page, 'pc16')).toBeInViewport()
+  const shares = review.section('Device time used by each line')
+  await expect(shares.getByRole('row', { name: /^pc1 · cuda:0 / })).toContainText('caps 25 %')
+  const judgedBy = review.section('Who judged whose images')
+  await expect(judgedBy).toContainText('Last 10 min')
+  await expect(judgedBy.getByRole('row', { name: /^pc3 / })).toContainText(/\(25 %\).*\(75 %\)/)
   await auditConsole(review, 'cluster-16', { quick: true })
 })

@@ -174,14 +174,8 @@ test('a viewer sees the state, and no control that would be refused', async ({
   expect(refused).toEqual([])
 
   const { nodes }: ListNodesResponse = await (await page.request.get(`${node.url}v1/nodes`)).json()
-  const copy = (name: string, judgedBy: object) => ({
-    ...nodes[0],
-    name,
-    status: { ...nodes[0].status, judgedBy },
-  })
-  const cluster = [copy('a', { a: '750', b: '250' }), copy('b', { b: '40' }), { name: 'c' }]
+  const cluster = [{ ...nodes[0], name: 'a' }, { name: 'c' }]
   await mockJson(page, '**/v1/nodes', { nodes: cluster, codedWarnings: [] })
-  await expect(page.getByRole('row', { name: 'a 750 (75 %) 250 (25 %)' })).toBeVisible()
   await expect(review.section('c')).toContainText('Not running')
   await auditConsole(review, 'system-nodes', { quick: true })
 })

@@ -3638,6 +3638,13 @@ export interface components {
             forwarded: {
                 [key: string]: number;
             };
+            /**
+             * Format: int64
+             * @description The frames of this node's cameras that this node judged itself.
+             */
+            kept: number;
+            /** @description How long each device worked for each production line. The lines that the caller may not see have an empty name. */
+            lines: components["schemas"]["LineActivity"][];
         };
         /** @description What the adapter reports about one port. */
         AdapterLink: {
@@ -6442,6 +6449,17 @@ export interface components {
              * @description The least distance that a limit should keep from this number.
              */
             room: number;
+        };
+        /** @description The work of one device for one production line. */
+        LineActivity: {
+            line: string;
+            /** @description The device's ID. */
+            device: string;
+            /**
+             * Format: float
+             * @description For the CPU, this is the mean over the inference threads.
+             */
+            seconds: number;
         };
         LineEvent: {
             /** @description release, job_order, camera (changed settings), camera_fault, light (changed lighting) or failed_check. */
@@ -10573,6 +10591,7 @@ export type LabelledImage = components['schemas']['LabelledImage'];
 export type LastPart = components['schemas']['LastPart'];
 export type LimitOutlier = components['schemas']['LimitOutlier'];
 export type LimitReading = components['schemas']['LimitReading'];
+export type LineActivity = components['schemas']['LineActivity'];
 export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];

@@ -15,6 +15,8 @@ function answer(name: string, now: number, frames: number[]): NodeActivity {
     samples: n,
     busySeconds: {},
     forwarded: {},
+    kept: 0,
+    lines: [],
   }))
   return { name, now: time(now), intervals, error: '' }
 }

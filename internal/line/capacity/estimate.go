@@ -168,8 +168,8 @@ func rateOf(frames []frame, silence time.Duration) (rate float64, stopped bool) 
 }
 
 // estimate computes the station's state and maximum rate. The argument `others` is the load from all other stations, as
-// a multiple of this node's capacity.
-func (u *usage) estimate(others float64) Station {
+// a multiple of this node's capacity. Of that load, `otherLines` lists the part of each other line.
+func (u *usage) estimate(others float64, otherLines []float64) Station {
 	s := u.Station
 	if s.Frames < MinFrames || u.cost == 0 && !s.isLate() {
 		return s
@@ -181,6 +181,9 @@ func (u *usage) estimate(others float64) Station {
 	}
 	partCost := u.cost * u.views
 	usable := headroom * u.speed * u.utilisationLimit(min(others/u.speed, 1))
+	if u.slack >= u.takes { // A line gets its share only if its frames can wait for one run of another line.
+		others -= beyondShares(otherLines, usable)
+	}
 	own := s.PartsPerMinute / 60
 	// receivable is the number of parts per second that this node can receive and store. The credits limit it too: by
 	// Little's law, a camera with 8 credits whose frames take 100 ms can send at most 80 frames a second.
@@ -199,6 +202,18 @@ func (u *usage) estimate(others float64) Station {
 		s.State = OK
 	}
 	return s
+}
+
+// beyondShares returns by how much the lines' loads together exceed their shares of the capacity, if one further line
+// takes all that it can get. For example, loads of 0.1 and 2 exceed their shares of a capacity of 1 by 1.55, because
+// the second line and the further line get 0.45 each.
+func beyondShares(loads []float64, capacity float64) (excess float64) {
+	for i, load := range slices.Sorted(slices.Values(loads)) {
+		granted := min(load, capacity/float64(len(loads)-i+1))
+		capacity -= granted
+		excess += load - granted
+	}
+	return excess
 }
 
 // needsPeers reports whether this node alone would be too slow for the station's budget or for the present load. The

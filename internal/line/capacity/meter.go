@@ -210,6 +210,7 @@ func (m *Meter) Stations() []Station {
 	m.mu.Unlock()
 	var usages []usage
 	demand := 0.0
+	byLine := map[string]float64{}
 	for key, h := range histories {
 		h.mu.Lock()
 		frames := slices.Clone(h.frames)
@@ -220,13 +221,22 @@ func (m *Meter) Stations() []Station {
 			u := usageOf(s, frames, silence, m.cores)
 			usages = append(usages, u)
 			demand += u.demand()
+			byLine[u.Line] += u.demand()
 		}
 	}
 	var all []Station
 	for _, u := range usages {
 		// `demand` covers only this node's stations. To allow for stations on other nodes, also estimate the load from
 		// how busy the cluster was, and use the larger value.
-		s := u.estimate(max(demand-u.demand(), u.busy-u.frameRate*u.cost))
+		others := max(demand-u.demand(), u.busy-u.frameRate*u.cost)
+		// This node does not know the lines behind the load of other nodes, so no share limits that load.
+		var otherLines []float64
+		for line, load := range byLine {
+			if line != u.Line {
+				otherLines = append(otherLines, load)
+			}
+		}
+		s := u.estimate(others, otherLines)
 		if s.State != Measuring && u.needsPeers(demand) {
 			s.DependsOn = u.peers
 		}

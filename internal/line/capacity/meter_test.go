@@ -24,6 +24,8 @@ type line struct {
 	budget    time.Duration
 	lateEvery int // If lateEvery is n, every nth frame is refused as late. 0 means that none is.
 	beside    int // beside is the load from a second station on the same node, in parts per minute.
+	// besideLine is the second station's line, if that is another line.
+	besideLine string
 }
 
 func newLine() *line {
@@ -48,6 +50,7 @@ func (l *line) run(m *Meter) (s Station) {
 	if l.beside > 0 {
 		b := newLine()
 		b.job.Frame.Key.Station = "b"
+		b.job.Frame.Key.Line += l.besideLine
 		b.perMinute = l.beside
 		other.Go(func() { b.run(m) })
 	}
@@ -106,6 +109,14 @@ func TestEstimate(t *testing.T) {
 			name: "another station fills the node", change: func(l *line) { l.beside = 6000 },
 			state: NearLimit, warning: "another node",
 		},
+		{name: "another line gets only its share", change: func(l *line) {
+			l.beside = 12000
+			l.besideLine = "2"
+		}, most: full / 2, state: OK},
+		{name: "a small line leaves more than half", change: func(l *line) {
+			l.beside = 600
+			l.besideLine = "2"
+		}, most: full - 600, state: OK},
 		{name: "two idle peers", change: func(l *line) { l.supply.Speed = 3 }, most: 3 * full, state: OK},
 		{name: "one of them is busy", change: func(l *line) {
 			l.supply.Speed = 3

@@ -42,7 +42,7 @@ type Station struct {
 	BudgetUsed     float64
 	PartsPerMinute float64 // the current rate, or 0 if the station has stopped
 	// MaxPartsPerMinute is the highest rate at which 99 % of the frames meet their deadline, or 0 if unknown. It
-	// assumes that the other stations keep their current rates.
+	// assumes that the other stations keep their current rates, as far as their lines' shares allow.
 	MaxPartsPerMinute float64
 	// Load is the combined load of all stations, scaled so that this station starts to miss deadlines above 1.
 	Load  float64

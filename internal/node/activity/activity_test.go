@@ -31,6 +31,9 @@ func startSteadyNode(t *testing.T, deps Deps) *service {
 				Batches:          5 * n,
 				Samples:          20 * n,
 				Busy:             map[string]time.Duration{"cpu": time.Duration(n) * time.Second / 4},
+				BusyFor: map[string]map[string]time.Duration{
+					"cpu": {"running": time.Duration(n) * time.Second / 8, "stopped": time.Hour},
+				},
 			},
 			JudgedBy: map[string]uint64{deps.Node: 7 * n, "helper": 3 * n, "former helper": 100},
 		}
@@ -48,6 +51,7 @@ func TestHistoryKeepsTenMinutesOfDifferences(t *testing.T) {
 		want := &assayv1.ActivityInterval{
 			End: timestamppb.Now(), Seconds: 1, Frames: 10, ProductionFrames: 8, WaitSeconds: 0.5, Batches: 5,
 			Samples: 20, BusySeconds: map[string]float32{"cpu": 0.25}, Forwarded: map[string]uint32{"helper": 3},
+			Kept: 7, Lines: []*assayv1.LineActivity{{Line: "running", Device: "cpu", Seconds: 0.125}},
 		}
 		for seconds, count := range map[uint32]int{0: 600, 3: 3, math.MaxUint32: 600} {
 			resp, err := s.ListActivity(t.Context(), &assayv1.ListActivityRequest{Seconds: seconds, Local: true})
@@ -61,6 +65,16 @@ func TestHistoryKeepsTenMinutesOfDifferences(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestHiddenLinesLoseOnlyTheirNames(t *testing.T) {
+	shared := &assayv1.ActivityInterval{Lines: []*assayv1.LineActivity{{Line: "own"}, {Line: "other", Seconds: 1}}}
+	node := &assayv1.NodeActivity{Intervals: []*assayv1.ActivityInterval{shared}}
+	hideLines(node, func(line string) bool { return line == "own" })
+	want := &assayv1.ActivityInterval{Lines: []*assayv1.LineActivity{{Line: "own"}, {Seconds: 1}}}
+	if got := node.GetIntervals()[0]; !proto.Equal(got, want) || shared.GetLines()[1].GetLine() != "other" {
+		t.Errorf("got %v from %v, want %v from an unchanged interval", got, shared, want)
+	}
 }
 
 // fakeConn behaves as its name says, or passes the call to a healthy node.

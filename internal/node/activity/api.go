@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/api"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -57,7 +60,28 @@ func (s *service) ListActivity(
 		peers = s.askPeers(ctx, req.GetSeconds())
 	}
 	own := s.history.recent(cmp.Or(time.Duration(req.GetSeconds())*time.Second, retention))
-	return &assayv1.ListActivityResponse{Nodes: append([]*assayv1.NodeActivity{own}, peers...)}, nil
+	nodes := append([]*assayv1.NodeActivity{own}, peers...)
+	for _, node := range nodes {
+		hideLines(node, access.Caller(ctx).CanAccessLine)
+	}
+	return &assayv1.ListActivityResponse{Nodes: nodes}, nil
+}
+
+// hideLines removes the names of the lines that are not visible. It copies the intervals that it changes, because the
+// history shares them with all answers.
+func hideLines(node *assayv1.NodeActivity, isVisible func(line string) bool) {
+	isHidden := func(l *assayv1.LineActivity) bool { return !isVisible(l.GetLine()) }
+	for i, interval := range node.GetIntervals() {
+		if !slices.ContainsFunc(interval.GetLines(), isHidden) {
+			continue
+		}
+		node.Intervals[i] = proto.CloneOf(interval)
+		for _, l := range node.GetIntervals()[i].GetLines() {
+			if isHidden(l) {
+				l.Line = ""
+			}
+		}
+	}
 }
 
 // askPeers asks all other nodes at once. A node that fails is listed with its error.

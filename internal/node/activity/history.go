@@ -73,9 +73,20 @@ func (h *history) difference(before, after Totals) *assayv1.ActivityInterval {
 		Samples:          uint32(after.Samples - before.Samples),
 		BusySeconds:      map[string]float32{},
 		Forwarded:        map[string]uint32{},
+		Kept:             uint32(after.JudgedBy[h.node] - before.JudgedBy[h.node]),
 	}
 	for device, busy := range after.Busy {
 		d.BusySeconds[device] = float32((busy - before.Busy[device]).Seconds())
+	}
+	for device, lines := range after.BusyFor {
+		for line, busy := range lines {
+			if busy -= before.BusyFor[device][line]; busy > 0 {
+				d.Lines = append(
+					d.Lines,
+					&assayv1.LineActivity{Line: line, Device: device, Seconds: float32(busy.Seconds())},
+				)
+			}
+		}
 	}
 	for node, frames := range after.JudgedBy {
 		if node != h.node && frames > before.JudgedBy[node] {

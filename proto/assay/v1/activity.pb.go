@@ -214,7 +214,11 @@ type ActivityInterval struct {
 	// How long each device was busy, keyed by device ID. For the CPU, this is the mean over the inference threads.
 	BusySeconds map[string]float32 `protobuf:"bytes,8,rep,name=busy_seconds,json=busySeconds,proto3" json:"busy_seconds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed32,2,opt,name=value"`
 	// The frames of this node's cameras that other nodes judged, keyed by the name of the judging node.
-	Forwarded     map[string]uint32 `protobuf:"bytes,9,rep,name=forwarded,proto3" json:"forwarded,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Forwarded map[string]uint32 `protobuf:"bytes,9,rep,name=forwarded,proto3" json:"forwarded,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The frames of this node's cameras that this node judged itself.
+	Kept uint32 `protobuf:"varint,10,opt,name=kept,proto3" json:"kept,omitempty"`
+	// How long each device worked for each production line. The lines that the caller may not see have an empty name.
+	Lines         []*LineActivity `protobuf:"bytes,11,rep,name=lines,proto3" json:"lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -312,6 +316,83 @@ func (x *ActivityInterval) GetForwarded() map[string]uint32 {
 	return nil
 }
 
+func (x *ActivityInterval) GetKept() uint32 {
+	if x != nil {
+		return x.Kept
+	}
+	return 0
+}
+
+func (x *ActivityInterval) GetLines() []*LineActivity {
+	if x != nil {
+		return x.Lines
+	}
+	return nil
+}
+
+// The work of one device for one production line.
+type LineActivity struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Line  string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	// The device's ID.
+	Device string `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
+	// For the CPU, this is the mean over the inference threads.
+	Seconds       float32 `protobuf:"fixed32,3,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LineActivity) Reset() {
+	*x = LineActivity{}
+	mi := &file_assay_v1_activity_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LineActivity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LineActivity) ProtoMessage() {}
+
+func (x *LineActivity) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_activity_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LineActivity.ProtoReflect.Descriptor instead.
+func (*LineActivity) Descriptor() ([]byte, []int) {
+	return file_assay_v1_activity_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *LineActivity) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *LineActivity) GetDevice() string {
+	if x != nil {
+		return x.Device
+	}
+	return ""
+}
+
+func (x *LineActivity) GetSeconds() float32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
 var File_assay_v1_activity_proto protoreflect.FileDescriptor
 
 const file_assay_v1_activity_proto_rawDesc = "" +
@@ -326,7 +407,7 @@ const file_assay_v1_activity_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x03now\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x03now\x128\n" +
 	"\tintervals\x18\x03 \x03(\v2\x1a.assay.v1.ActivityIntervalR\tintervals\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"\x8d\x04\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"\xcf\x04\n" +
 	"\x10ActivityInterval\x12,\n" +
 	"\x03end\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x03end\x12\x18\n" +
 	"\aseconds\x18\x02 \x01(\x02R\aseconds\x12\x16\n" +
@@ -336,13 +417,20 @@ const file_assay_v1_activity_proto_rawDesc = "" +
 	"\abatches\x18\x06 \x01(\rR\abatches\x12\x18\n" +
 	"\asamples\x18\a \x01(\rR\asamples\x12N\n" +
 	"\fbusy_seconds\x18\b \x03(\v2+.assay.v1.ActivityInterval.BusySecondsEntryR\vbusySeconds\x12G\n" +
-	"\tforwarded\x18\t \x03(\v2).assay.v1.ActivityInterval.ForwardedEntryR\tforwarded\x1a>\n" +
+	"\tforwarded\x18\t \x03(\v2).assay.v1.ActivityInterval.ForwardedEntryR\tforwarded\x12\x12\n" +
+	"\x04kept\x18\n" +
+	" \x01(\rR\x04kept\x12,\n" +
+	"\x05lines\x18\v \x03(\v2\x16.assay.v1.LineActivityR\x05lines\x1a>\n" +
 	"\x10BusySecondsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x02R\x05value:\x028\x01\x1a<\n" +
 	"\x0eForwardedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012~\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"T\n" +
+	"\fLineActivity\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\tR\x06device\x12\x18\n" +
+	"\aseconds\x18\x03 \x01(\x02R\aseconds2~\n" +
 	"\x0fActivityService\x12k\n" +
 	"\fListActivity\x12\x1d.assay.v1.ListActivityRequest\x1a\x1e.assay.v1.ListActivityResponse\"\x1c\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/activityB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -358,30 +446,32 @@ func file_assay_v1_activity_proto_rawDescGZIP() []byte {
 	return file_assay_v1_activity_proto_rawDescData
 }
 
-var file_assay_v1_activity_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_assay_v1_activity_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_assay_v1_activity_proto_goTypes = []any{
 	(*ListActivityRequest)(nil),   // 0: assay.v1.ListActivityRequest
 	(*ListActivityResponse)(nil),  // 1: assay.v1.ListActivityResponse
 	(*NodeActivity)(nil),          // 2: assay.v1.NodeActivity
 	(*ActivityInterval)(nil),      // 3: assay.v1.ActivityInterval
-	nil,                           // 4: assay.v1.ActivityInterval.BusySecondsEntry
-	nil,                           // 5: assay.v1.ActivityInterval.ForwardedEntry
-	(*timestamppb.Timestamp)(nil), // 6: google.protobuf.Timestamp
+	(*LineActivity)(nil),          // 4: assay.v1.LineActivity
+	nil,                           // 5: assay.v1.ActivityInterval.BusySecondsEntry
+	nil,                           // 6: assay.v1.ActivityInterval.ForwardedEntry
+	(*timestamppb.Timestamp)(nil), // 7: google.protobuf.Timestamp
 }
 var file_assay_v1_activity_proto_depIdxs = []int32{
 	2, // 0: assay.v1.ListActivityResponse.nodes:type_name -> assay.v1.NodeActivity
-	6, // 1: assay.v1.NodeActivity.now:type_name -> google.protobuf.Timestamp
+	7, // 1: assay.v1.NodeActivity.now:type_name -> google.protobuf.Timestamp
 	3, // 2: assay.v1.NodeActivity.intervals:type_name -> assay.v1.ActivityInterval
-	6, // 3: assay.v1.ActivityInterval.end:type_name -> google.protobuf.Timestamp
-	4, // 4: assay.v1.ActivityInterval.busy_seconds:type_name -> assay.v1.ActivityInterval.BusySecondsEntry
-	5, // 5: assay.v1.ActivityInterval.forwarded:type_name -> assay.v1.ActivityInterval.ForwardedEntry
-	0, // 6: assay.v1.ActivityService.ListActivity:input_type -> assay.v1.ListActivityRequest
-	1, // 7: assay.v1.ActivityService.ListActivity:output_type -> assay.v1.ListActivityResponse
-	7, // [7:8] is the sub-list for method output_type
-	6, // [6:7] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	7, // 3: assay.v1.ActivityInterval.end:type_name -> google.protobuf.Timestamp
+	5, // 4: assay.v1.ActivityInterval.busy_seconds:type_name -> assay.v1.ActivityInterval.BusySecondsEntry
+	6, // 5: assay.v1.ActivityInterval.forwarded:type_name -> assay.v1.ActivityInterval.ForwardedEntry
+	4, // 6: assay.v1.ActivityInterval.lines:type_name -> assay.v1.LineActivity
+	0, // 7: assay.v1.ActivityService.ListActivity:input_type -> assay.v1.ListActivityRequest
+	1, // 8: assay.v1.ActivityService.ListActivity:output_type -> assay.v1.ListActivityResponse
+	8, // [8:9] is the sub-list for method output_type
+	7, // [7:8] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_activity_proto_init() }
@@ -396,7 +486,7 @@ func file_assay_v1_activity_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_activity_proto_rawDesc), len(file_assay_v1_activity_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -5,7 +5,7 @@ import { usePolled } from '../ui/hooks.ts'
 import { texts } from './i18n/index.ts'
 import { NodeText } from './NodeText.tsx'
 import { ProblemText } from './ProblemText.tsx'
-import { sentenceOf, type Problem } from './sentence.ts'
+import { describeProblem, sentenceOf, type Problem } from './sentence.ts'
 import { concerns, onePerCause, onePerProduct, type Subject } from './subjects.ts'
 
 /** Every node computes its status for each request. Milliseconds. */
@@ -35,35 +35,45 @@ interface ListProps {
 }
 
 export function WarningList({ warnings, isBad, namesStation }: ListProps) {
+  const { language } = useApp()
   if (warnings.length === 0) return null
+  // Different messages can have the same sentence, for example one message for each camera of a lost node.
+  const groups = new Map<string, Problem[]>()
+  for (const warning of onePerCause(warnings)) {
+    const { station, recipe } = warning.params ?? {}
+    const key = [describeProblem(warning, language), station, recipe].join()
+    groups.set(key, [...(groups.get(key) ?? []), warning])
+  }
+  const firsts = [...groups.values()].map(([first]) => first)
   return (
     <ul className={isBad ? 'problem-list bad' : 'problem-list'}>
-      {onePerCause(warnings).map((warning, i, all) => (
-        <li key={keyOf(all, i)}>
-          {namesStation && warning.params?.station && (
-            <b>{warning.params.station.replace('/', ' / ')} · </b>
+      {[...groups.values()].map((group, i) => (
+        <li key={keyOf(firsts, i)}>
+          {namesStation && firsts[i].params?.station && (
+            <b>{firsts[i].params.station.replace('/', ' / ')} · </b>
           )}
-          <ProblemText problem={warning} />
-          <OriginalText warning={warning} />
+          <ProblemText problem={firsts[i]} />
+          <OriginalTexts warnings={group} />
         </li>
       ))}
     </ul>
   )
 }
 
-/** The node's own text, on request. It may quote an error of a driver or a file, which no sentence can foresee. */
-function OriginalText({ warning }: { warning: Problem }) {
+/** The node's own texts, on request. They may quote an error of a driver or a file, which no sentence can foresee. */
+function OriginalTexts({ warnings }: { warnings: Problem[] }) {
   const { language, isEngineer } = useApp()
   const [isOpen, setOpen] = useState(false)
-  if (!isEngineer || !warning.text || !sentenceOf(warning, language)) return null
+  if (!isEngineer || !warnings[0].text || !sentenceOf(warnings[0], language)) return null
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>{texts[language].original}</summary>
-      {isOpen && (
-        <p>
-          <NodeText>{warning.text}</NodeText>
-        </p>
-      )}
+      {isOpen &&
+        warnings.map(({ text = '' }) => (
+          <p key={text}>
+            <NodeText>{text}</NodeText>
+          </p>
+        ))}
     </details>
   )
 }

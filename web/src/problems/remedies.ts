@@ -74,6 +74,7 @@ const remedies: Partial<Record<Code, Place>> = {
   VIEW_CLAIMED_TWICE: 'station',
   STATION_NEAR_LIMIT: 'station',
   STATION_LATE: 'station',
+  LINE_EXCEEDS_SHARE: 'nodes',
   STATION_HAS_SUSPECTS: 'station',
   STATION_CHALLENGE_FAILED: 'station',
   STATION_CHALLENGE_OVERDUE: 'station',

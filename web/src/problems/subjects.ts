@@ -14,6 +14,8 @@ export interface Subject {
 export function concerns({ code = '', params = {} }: Problem, subject: Subject): boolean {
   const { line, station, recipe, codes, except } = subject
   if (except?.includes(code) || (codes && !codes.includes(code))) return false
+  // A warning about a whole line also concerns each of its stations.
+  if (line && params.production_line) return params.production_line === line
   if (line && !params.station?.startsWith(`${line}/`)) return false
   if (station && !params.station?.endsWith(`/${station}`)) return false
   // A warning that names a station and a recipe belongs to the station.

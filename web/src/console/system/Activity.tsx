@@ -1,5 +1,5 @@
 // The charts of the nodes' work: a row for each node, and a column for each quantity.
-import { useRef } from 'react'
+import { useRef, type ReactNode } from 'react'
 import { call } from '../../api/routes.ts'
 import { Explanation } from '../../ui/Explanation.tsx'
 import { usePolled } from '../../ui/hooks.ts'
@@ -16,9 +16,12 @@ import {
   toBins,
   type Histories,
   type Interval,
+  type NamedHistory,
+  type NodeHistory,
   type Ratio,
 } from './history.ts'
 import { texts } from './i18n/index.ts'
+import { JudgedBy, LineShares } from './Shares.tsx'
 
 const pollInterval = 1000 // milliseconds
 /** With more nodes than this, the rows are lower, so that sixteen nodes fit on a screen. */
@@ -76,32 +79,58 @@ function useHistories() {
   return usePolled(load, pollInterval, '')
 }
 
-/** `names` are the nodes of the cluster, including those that do not run. */
-export function Activity({ names }: { names: string[] }) {
-  const { activity: text, nodes: nodeText } = useTexts(texts)
+/**
+ * The charts and tables of the nodes' work, which all come from the same histories. `names` are the
+ * nodes of the cluster, including those that do not run. The children stand below the charts.
+ */
+export function Activity({ names, children }: { names: string[]; children: ReactNode }) {
   const { value, error } = useHistories()
-  if (!value) return <ErrorText error={error} />
-  const { histories, now } = value
+  const { histories, now } = value ?? { histories: new Map<string, NodeHistory>(), now: 0 }
   // The time axis grows with the history, so that a cluster's first minute is not a sliver.
   const ages = [...histories.values()].map(({ intervals }) => now - (intervals[0]?.at ?? now))
   const minutes = Math.ceil(Math.min(Math.max(1, ...ages), retention) / 60)
-  const rows = names
+  const nodes = names
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
     .map((name) => {
       const known = histories.get(name) ?? noHistory
-      const history = error ? { ...known, answers: false, error } : known
-      // The present second is not complete yet, so the charts end before it.
-      const bins = toBins(history.intervals, 60 * minutes, now - 1)
-      const devices = Object.keys(history.intervals.at(-1)?.busySeconds ?? { '': 0 }).toSorted()
-      const cells = quantities.map(({ charts }) =>
-        charts(devices).map(([label, ratio]) => ({
-          label,
-          values: bins.map((bin) => mean(bin, ratio)),
-          current: mean(present(history), ratio),
-        })),
-      )
-      return { name, history, cells }
+      return { name, history: error ? { ...known, answers: false, error } : known }
     })
+  return (
+    <>
+      {value ? (
+        <Charts nodes={nodes} minutes={minutes} now={now} hasFailed={!!error} />
+      ) : (
+        <ErrorText error={error} />
+      )}
+      {children}
+      <LineShares nodes={nodes} />
+      {nodes.length > 1 && <JudgedBy nodes={nodes} minutes={minutes} />}
+    </>
+  )
+}
+
+interface ChartsProps {
+  nodes: NamedHistory[]
+  minutes: number
+  now: number
+  hasFailed: boolean
+}
+
+function Charts({ nodes, minutes, now, hasFailed }: ChartsProps) {
+  const { activity: text, nodes: nodeText } = useTexts(texts)
+  const rows = nodes.map(({ name, history }) => {
+    // The present second is not complete yet, so the charts end before it.
+    const bins = toBins(history.intervals, 60 * minutes, now - 1)
+    const devices = Object.keys(history.intervals.at(-1)?.busySeconds ?? { '': 0 }).toSorted()
+    const cells = quantities.map(({ charts }) =>
+      charts(devices).map(([label, ratio]) => ({
+        label,
+        values: bins.map((bin) => mean(bin, ratio)),
+        current: mean(present(history), ratio),
+      })),
+    )
+    return { name, history, cells }
+  })
   const tops = quantities.map(({ leastTop }, column) => {
     const peaks = rows
       .flatMap(({ cells }) => cells[column])
@@ -110,7 +139,7 @@ export function Activity({ names }: { names: string[] }) {
   })
   const total = rows.reduce((sum, { history }) => sum + (mean(present(history), rate) ?? 0), 0)
   const isCluster = rows.length > 1
-  const summary = [text.period(minutes), isCluster && !error && text.total(decimal(total))]
+  const summary = [text.period(minutes), isCluster && !hasFailed && text.total(decimal(total))]
   return (
     <Card
       title={text.title}

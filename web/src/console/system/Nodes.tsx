@@ -5,11 +5,10 @@ import { formatAge } from '../../i18n/index.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { WarningList } from '../../problems/Warnings.tsx'
 import { texts as problemTexts } from '../../problems/i18n/index.ts'
+import { describeProblem } from '../../problems/sentence.ts'
 import { concernsNode, onePerCause } from '../../problems/subjects.ts'
-import { Explanation } from '../../ui/Explanation.tsx'
 import type { GetStatusResponse, ListNodesResponse, NodeReport, Problem } from '../../wire.gen.ts'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
-import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { Activity } from './Activity.tsx'
@@ -31,14 +30,16 @@ function Cluster({ nodes, codedWarnings }: ListNodesResponse) {
   const [first, ...others] = byNode
   const isCommon = (w: Problem) => others.every((own) => own.some((it) => it.text === w.text))
   const common = others.length ? first.filter(concernsNode).filter(isCommon) : []
-  const shown = [...codedWarnings, ...common]
+  // These stand beside the table of the lines' shares.
+  const excesses = byNode.flat().filter(({ code }) => code === 'LINE_EXCEEDS_SHARE')
+  const shown = [...codedWarnings, ...common, ...excesses]
   const elsewhere = onePerCause(byNode.flat().filter((warning) => !concernsNode(warning)))
   return (
     <>
       {/* The charts come first, so that the warnings about a failed node do not push them away. */}
-      <Activity names={nodes.map((node) => node.name)} />
-      <WarningList warnings={shown} />
-      {nodes.length > 1 && <JudgedBy nodes={nodes} />}
+      <Activity names={nodes.map((node) => node.name)}>
+        <WarningList warnings={shown} />
+      </Activity>
       {nodes.map((node) => (
         <NodeCard key={node.name} node={node} shown={shown} />
       ))}
@@ -62,13 +63,14 @@ function stateOf({ member, status }: NodeReport) {
 
 /** `shown` are the warnings that stand above all nodes. */
 function NodeCard({ node, shown }: { node: NodeReport; shown: Problem[] }) {
-  const { t } = useApp()
+  const { t, language } = useApp()
   const text = useTexts(texts).nodes
   const { name, member, status, error } = node
   const [state, tone] = stateOf(node)
   const uptime = status && text.uptime(formatAge(1000 * secondsOf(status.uptime), t))
   const about = [member?.http, member && text.version(member.version), uptime].filter(Boolean)
-  const isOwn = (w: Problem) => concernsNode(w) && !shown.some((it) => it.text === w.text)
+  const above = shown.map((w) => describeProblem(w, language))
+  const isOwn = (w: Problem) => concernsNode(w) && !above.includes(describeProblem(w, language))
   const warnings = status ? [...status.codedReasons, ...status.codedWarnings.filter(isOwn)] : []
   return (
     <Card
@@ -171,42 +173,4 @@ function Disk({ status: { storage } }: { status: GetStatusResponse }) {
   ]
   if (daysLeft !== undefined) facts.push([text.budgetLasts, text.days(count(Math.floor(daysLeft)))])
   return <Facts title={text.disk} facts={facts} />
-}
-
-/** A row for each node that receives frames, and a column for each one that judges. */
-function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
-  const text = useTexts(texts).nodes
-  const { count } = useFormats()
-  const rows = nodes.flatMap(({ name, status }) => (status ? [{ name, by: status.judgedBy }] : []))
-  const judges = new Set(rows.flatMap(({ name, by }) => [name, ...Object.keys(by)]))
-  const senders = rows.filter(({ by }) => sum(by) > 0)
-  if (senders.length === 0) return null
-  const share = (by: Record<string, string>, judge: string) =>
-    by[judge] ? (
-      <>
-        {count(by[judge])}{' '}
-        <span className="muted">({Math.round((100 * Number(by[judge])) / sum(by))} %)</span>
-      </>
-    ) : (
-      '–'
-    )
-  return (
-    <Card title={text.judgedBy}>
-      <Table
-        label={text.judgedBy}
-        rows={senders.toSorted((a, b) => a.name.localeCompare(b.name))}
-        keyOf={({ name }) => name}
-        empty={text.states.silent}
-        columns={[
-          { title: text.receivedBy, cell: ({ name }) => <b>{name}</b> },
-          ...[...judges].sort().map((judge) => ({
-            title: text.judge(judge),
-            kind: 'number' as const,
-            cell: ({ by }: (typeof rows)[number]) => share(by, judge),
-          })),
-        ]}
-      />
-      <Explanation>{text.judgedByHint}</Explanation>
-    </Card>
-  )
 }

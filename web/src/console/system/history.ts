@@ -20,6 +20,11 @@ export interface NodeHistory {
   completeUntil: number
 }
 
+export interface NamedHistory {
+  name: string
+  history: NodeHistory
+}
+
 export type Histories = Map<string, NodeHistory>
 
 export const noHistory: NodeHistory = { intervals: [], answers: false, completeUntil: -Infinity }

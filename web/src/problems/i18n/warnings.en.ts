@@ -218,6 +218,8 @@ export const warnings = {
     'The station runs almost as fast as its parts can be judged. Use a smaller model, fewer checks or a longer budget, or add a node.',
   STATION_LATE: (p: Params) =>
     `Of the last ${p.frames} images, ${p.late} did not get a verdict in time. Use a smaller model, fewer checks or a longer budget, or add a node.`,
+  LINE_EXCEEDS_SHARE: (p: Params) =>
+    `Line ${p.production_line} exceeds its share of ${p.device} on node ${p.node}. It sends ${p.asks} images a second, and ${p.gets} are judged in time, which takes ${p.percent} % of that device. Slow the line down, use a smaller model, or add a node.`,
   STATION_HAS_SUSPECTS: (p: Params) =>
     `The parts of ${p.recipe} from before a failed challenge are suspect. Hold them or free them.`,
   STATION_CHALLENGE_FAILED: (p: Params) =>

@@ -179,6 +179,8 @@ export const warnings: typeof en = {
     '工位速度已接近检测能力的上限。请使用更小的模型、更少的检查项或更长的时限，或增加节点。',
   STATION_LATE: (p) =>
     `最近 ${p.frames} 张图像中有 ${p.late} 张未能及时判定。请使用更小的模型、更少的检查项或更长的时限，或增加节点。`,
+  LINE_EXCEEDS_SHARE: (p) =>
+    `产线 ${p.production_line} 超出了它在节点 ${p.node} 的 ${p.device} 上的份额。它每秒发送 ${p.asks} 张图像，其中 ${p.gets} 张得到及时判定，占用该设备 ${p.percent} % 的时间。请降低产线速度、使用更小的模型或增加节点。`,
   STATION_HAS_SUSPECTS: (p) => `点检失败之前的 ${p.recipe} 工件存疑。请扣留或解锁这些工件。`,
   STATION_CHALLENGE_FAILED: (p) => `${p.recipe} 的点检失败。请查明原因后重新检测点检件。`,
   STATION_CHALLENGE_OVERDUE: (p) => `${p.recipe} 的点检已逾期。请检测点检件。`,

@@ -40,11 +40,6 @@ export const en = {
     budgetLasts: 'Space for images lasts',
     days: (n: string) => `${n} d`,
     alone: 'This node works alone, and judges the images of all its cameras.',
-    judgedBy: 'Who judged whose images',
-    judgedByHint:
-      'A busy node passes images to a node that answers sooner. Each row counts from the start of its node.',
-    receivedBy: 'Cameras connected to',
-    judge: (node: string) => `Judged by ${node}`,
   },
   activity: {
     title: 'Work of the nodes',
@@ -57,9 +52,20 @@ export const en = {
     batch: 'Batch size',
     scale: (top: string) => `0 to ${top}`,
     forwards: 'Forwards to',
-    perSecond: 'images a second',
+    perSecond: 'images a second, last 3 s',
     more: (nodes: number) => `${nodes} more`,
     hint: 'The charts cover up to ten minutes and end at the present. The number and the bar beside a chart show the last three seconds. All charts in a column have the same scale, so you can compare the nodes. The waiting time is how long an image waited for a device, on average. The batch size is how many images, or pieces of images, a model ran at once.',
+    judgedBy: 'Who judged whose images',
+    judgedByHint: 'A busy node passes images to a node that answers sooner.',
+    receivedBy: 'Cameras connected to',
+    judge: (node: string) => `Judged by ${node}`,
+    shares: 'Device time used by each line',
+    sharesPeriod: (seconds: number) => `Last ${seconds} s`,
+    sharesHint:
+      'While a device cannot finish everything in time, the lines that need it get equal shares of its time. What one line leaves unused goes to the others. So only a line that asks for more than its share loses parts.',
+    lines: 'Lines',
+    otherLines: 'Other lines',
+    device: 'Device',
   },
   alarms: {
     title: 'Alarms',
