@@ -199,15 +199,9 @@ func (p *slotPool) dequeue(account *schedule.Account, at int) {
 // share need not wait for another line's slot, and up to twice p.size slots can be in use.
 func (p *slotPool) grant(now time.Time) {
 	p.shares.Advance(now)
-	for len(p.waiting) > 0 {
-		var first *schedule.Account
-		for a, frames := range p.waiting {
-			if first == nil || a.Precedes(first) ||
-				!first.Precedes(a) && frames[0].arrival.Before(p.waiting[first][0].arrival) {
-				first = a
-			}
-		}
-		if p.used >= 2*p.size || p.used >= p.size && !p.shares.MayExceed(first) {
+	for p.used < 2*p.size {
+		first := p.firstLine()
+		if first == nil {
 			return
 		}
 		at := p.next(p.waiting[first], now)
@@ -217,6 +211,21 @@ func (p *slotPool) grant(now time.Time) {
 		p.take(w.line, first, now)
 		close(w.granted)
 	}
+}
+
+// firstLine returns the waiting line that may take a slot and has the lowest debt, or nil. Among equal debts, the line
+// with the oldest frame wins.
+func (p *slotPool) firstLine() (first *schedule.Account) {
+	for a, frames := range p.waiting {
+		if p.used >= p.size && !p.shares.MayExceed(a) {
+			continue
+		}
+		if first == nil || a.Precedes(first) ||
+			!first.Precedes(a) && frames[0].arrival.Before(p.waiting[first][0].arrival) {
+			first = a
+		}
+	}
+	return first
 }
 
 // next returns the index of the frame that gets the next slot, among the waiting frames of one line. Normally that is
