@@ -140,7 +140,7 @@ func (l *simulatedLine) run(d st.Device, end time.Time, wg *sync.WaitGroup, send
 	time.Sleep(l.start)
 	for range l.credits {
 		wg.Go(func() {
-			for ; time.Now().Before(end); time.Sleep(time.Microsecond) {
+			for ; time.Now().Before(end); time.Sleep(ms) {
 				send()
 			}
 		})
@@ -263,6 +263,12 @@ func TestALineWithinItsShareIsInTime(t *testing.T) {
 			flood,
 			{name: "second", load: 3, budget: 2 * run, start: 20 * time.Second},
 		}},
+		"floods that begin one after another": {cpu, []simulatedLine{
+			{load: 0.18, budget: 2*run + run/10},
+			{name: "first", load: 2, budget: 4 * run},
+			{name: "second", load: 2, budget: 4 * run, start: 5 * time.Second},
+			{name: "third", load: 2, budget: 4 * run, start: 12 * time.Second},
+		}},
 		"a queue that is full": {cpu, []simulatedLine{
 			{load: 0.2, budget: 3 * run},
 			with(flood, func(l *simulatedLine) { l.budget, l.load = time.Minute, 4 }),
@@ -306,6 +312,11 @@ func TestALineWithinItsShareIsInTime(t *testing.T) {
 			st.Device{Name: CPU, Executors: 4, Sizes: []int{1}, Takes: func(int) time.Duration { return 400 * ms }},
 			[]simulatedLine{{load: 0.13, budget: 3 * time.Second}, {name: "flood", load: 2, budget: 700 * ms}},
 		},
+		"a flood whose budget is too short for its share": {gpu, []simulatedLine{
+			{load: 0.2, budget: 390 * ms},
+			{name: "long", load: 2.4, budget: 8 * time.Second},
+			{name: "short", load: 2.5, budget: 150 * ms, start: 2 * time.Second},
+		}},
 		"another model on a GPU": {gpu, []simulatedLine{{load: 0.2, budget: 450 * ms, model: 1}, flood}},
 	} {
 		c.lines[0].name = "steady"
@@ -350,7 +361,8 @@ func TestNeitherBudgetNorCamerasNorCreditsBuyALargerShare(t *testing.T) {
 	}
 }
 
-// Shares must cost nothing while the device can keep up, and little if all lines are above their share.
+// Shares must cost nothing while the device can keep up. Near and beyond its capacity, the floors pin the price that
+// ADR 0185 states.
 func TestSharesKeepTheGoodputOfEqualLines(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates an hour of load")
@@ -359,7 +371,7 @@ func TestSharesKeepTheGoodputOfEqualLines(t *testing.T) {
 		for _, c := range []struct {
 			lines       int
 			load, floor float64
-		}{{2, 0.8, 0.995}, {2, 0.95, 0.95}, {20, 0.8, 0.995}, {20, 0.95, 0.95}, {2, 2, 0.85}, {20, 2, 0.85}} {
+		}{{2, 0.8, 0.995}, {2, 0.95, 0.95}, {20, 0.8, 0.995}, {20, 0.95, 0.93}, {2, 2, 0.85}, {20, 2, 0.85}} {
 			lines := steadyLines(c.lines, c.load, deadline)
 			for i := range lines {
 				lines[i].random = true

@@ -263,7 +263,7 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 			q.backlogSince = t
 		}
 		q.noteLocal(s, e, now)
-		a.demand.Add(q.policy().cost(e, s.fill), now)
+		q.lines.noteDemand(a, q.policy().cost(e, s.fill), now)
 		if a.Enqueue(); a.waiting == 1 {
 			q.waiting = append(q.waiting, a)
 		}

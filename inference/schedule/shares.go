@@ -25,13 +25,14 @@ const (
 // device's executors or a semaphore's slots. Shares is not safe for concurrent use. See docs/adr/0185.
 //
 // Each line has a debt, which grows while the line holds units. The line with the lowest debt has precedence, as in
-// fair queueing. Debts are forgiven in two ways. Time that no line uses is subtracted from every debt. And no debt
-// exceeds burstAllowance: what a line uses beyond that is subtracted from the debts of the others. For example, beside
-// a line that would fill the resource, a line that needs 40 % of it has no debt, because the first line gets 60 %.
+// fair queueing. All debts are forgiven at the rate that a further line could get: the unused part of the resource, but
+// at least an equal share. And no debt exceeds burstAllowance, because what a line uses beyond that is subtracted from
+// the debts of the others. For example, beside a line that would fill the resource, a line that needs 40 % of it soon
+// has no debt, because the first line gets 60 %.
 type Shares struct {
 	units    float64
 	accounts map[string]*Account
-	// active lists the accounts that hold units or have a debt. Only these change as time passes.
+	// active lists the accounts that hold units, have a debt, or have asked for the resource within rateWindow.
 	active  []*Account
 	highest float64 // highest is the highest debt.
 	updated time.Time
@@ -50,16 +51,19 @@ type Account struct {
 	part          Rate
 	seen          time.Time // seen is when the line last asked for the resource.
 
+	// demand measures what the line asks for, and asksForMore is true if that is more than an equal share.
+	demand      Rate
+	asksForMore bool
+
 	waiting int
 	// losing is true from the loss of a waiting frame until the line has caught up. lostLately is true if a frame has
 	// been lost since the line was last served.
 	losing, lostLately bool
 
 	// The remaining fields belong to the Queue.
-	rank    int  // rank is the line's position in Queue.waitingLines.
-	guests  int  // guests counts the waiting samples that could be in time on another node.
-	running int  // running counts the samples in running batches.
-	demand  Rate // demand measures the time of all executors that the line's samples ask for.
+	rank    int // rank is the line's position in Queue.waitingLines.
+	guests  int // guests counts the waiting samples that could be in time on another node.
+	running int // running counts the samples in running batches.
 	local   localNeeds
 }
 
@@ -89,8 +93,20 @@ func (s *Shares) Account(line string, now time.Time) *Account {
 		s.accounts[line] = a
 	}
 	a.seen = now
+	s.activate(a, now)
 	return a
 }
+
+func (s *Shares) activate(a *Account, now time.Time) {
+	if !a.isActive {
+		s.Advance(now)
+		a.isActive = true
+		s.active = append(s.active, a)
+	}
+}
+
+// furtherShare returns the fraction of the resource that one further line would be sure to get.
+func (s *Shares) furtherShare() float64 { return 1 / float64(len(s.active)+1) }
 
 // Advance brings the debts up to date. Call it before comparing accounts.
 func (s *Shares) Advance(now time.Time) {
@@ -102,9 +118,10 @@ func (s *Shares) Advance(now time.Time) {
 	for _, a := range s.active {
 		unused -= a.charged
 	}
+	forgiven := max(unused, s.units*s.furtherShare())
 	s.highest = 0
 	for _, a := range s.active {
-		a.debt += (a.charged - max(unused, 0)) * elapsed
+		a.debt += (a.charged - forgiven) * elapsed
 		s.highest = max(s.highest, a.debt)
 		if a.holds > 0 {
 			a.used += a.held * elapsed
@@ -115,7 +132,7 @@ func (s *Shares) Advance(now time.Time) {
 	s.highest -= excess
 	s.active = slices.DeleteFunc(s.active, func(a *Account) bool {
 		a.debt = max(a.debt-excess, 0)
-		a.isActive = a.debt > 0 || a.holds > 0
+		a.isActive = a.debt > 0 || a.holds > 0 || now.Sub(a.seen) < rateWindow
 		return !a.isActive
 	})
 	s.updated = now
@@ -128,10 +145,7 @@ func (s *Shares) Hold(a *Account, units, charged float64, now time.Time) {
 	a.holds++
 	a.held += units
 	a.charged += charged
-	if !a.isActive {
-		a.isActive = true
-		s.active = append(s.active, a)
-	}
+	s.activate(a, now)
 }
 
 // Release undoes one call of Hold.
@@ -169,11 +183,19 @@ func (a *Account) Cancel() { a.waiting-- }
 // Precedes reports whether line a has a lower debt than line b, and so should be served first.
 func (a *Account) Precedes(b *Account) bool { return a.debt < b.debt }
 
-// Above reports whether a line is above its share. Such a line has about the highest debt, and either that debt is
-// considerable or the line is losing frames. The second condition notices a flood within its first frames.
+// Above reports whether a line is above its share. That is a line whose debt is considerable, and about the highest. If
+// the line is losing frames, either sign is enough, and so is a demand for more than an equal share. A flood is thus
+// noticed within its first frames, even if its debt is still far below that of an earlier flood.
 func (s *Shares) Above(a *Account) bool {
-	tolerance := debtTolerance.Seconds()
-	return a.debt > s.highest-tolerance && (a.debt >= tolerance || a.losing)
+	isHighest := a.debt > s.highest-debtTolerance.Seconds()
+	isConsiderable := a.debt >= debtTolerance.Seconds()
+	return isHighest && isConsiderable || a.losing && (isHighest || isConsiderable || a.asksForMore)
+}
+
+// noteDemand records that a line asks for some time of the whole resource, in seconds.
+func (s *Shares) noteDemand(a *Account, seconds float64, now time.Time) {
+	a.demand.Add(seconds, now)
+	a.asksForMore = a.demand.PerSecond(now)*float64(len(s.active)) > 1
 }
 
 // MayExceed reports whether a line should get a unit although all units are in use, if the resource allows that. A line
@@ -207,7 +229,7 @@ type Use struct {
 	// by 0.5 s.
 	Total time.Duration
 	Part  float64 // Part is the fraction of the resource that the line has used in the last few seconds.
-	// Exceeds is true if the line has been above its share for a while, and another line has asked for the resource in
+	// Exceeds is true if the line is above its share, and another line has asked for the resource in
 	// the last minute.
 	Exceeds bool
 }
@@ -228,7 +250,7 @@ func (s *Shares) Uses(now time.Time) []Use {
 			Line:    a.Line,
 			Total:   time.Duration(a.used * float64(time.Second)),
 			Part:    a.part.PerSecond(now),
-			Exceeds: recent > 1 && isRecent(a) && s.Above(a) && a.debt >= debtTolerance.Seconds(),
+			Exceeds: recent > 1 && isRecent(a) && s.Above(a) && a.part.PerSecond(now) > s.furtherShare(),
 		})
 	}
 	return uses
