@@ -104,6 +104,7 @@ type workerState struct {
 	// crop is a scratch buffer for the region being inspected, or for the whole frame while the part is being located.
 	// converted is a scratch buffer for the same pixels after colour conversion.
 	crop, converted *imaging.Image
+	sample          []byte // sample is a scratch buffer for the input tensor of a frame that is only being reduced.
 }
 
 // New returns an engine with no recipes loaded; see Prepare. node is the node name to record in judgements. The error

@@ -37,11 +37,12 @@ type frameTask struct {
 	// model's output is then unreliable.
 	outOfDomain string
 	// misshapen is set if the part has a wrong shape, for example a wrong length. Such a part cannot pass.
-	misshapen error
-	lighting  string // lighting, if not empty, describes how the lighting differs from the training images.
-	answer    decode.Answer
-	timings   inspection.Timings
-	reduction reduction
+	misshapen  error
+	lighting   string     // lighting, if not empty, describes how the lighting differs from the training images.
+	meanColour [3]float64 // meanColour is measured only if the model knows the lighting of its training images.
+	answer     decode.Answer
+	timings    inspection.Timings
+	reduction  reduction
 
 	// distributions contains a classifier's scores for all classes: one list for the frame, or one for each tile.
 	distributions [][]inspection.Candidate
@@ -160,7 +161,8 @@ func (s *frameTask) decode(t *workerState) error {
 		s.facts.Pose = &pose
 	}
 	if trained := s.in.model.lighting; trained.IsSet() {
-		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
+		s.meanColour = t.imaging.MeanColour(p)
+		s.lighting = trained.Deviation(s.meanColour)
 	}
 	return nil
 }
@@ -290,7 +292,9 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.dispatcher.device()
-	judgement.Reduced = s.reduction.encode(ruling.Verdict, s.facts)
+	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
+		judgement.Reduced = s.reduction.encode(s.facts)
+	}
 	return judgement, nil
 }
 

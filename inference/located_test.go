@@ -36,6 +36,9 @@ batch_sizes: [1, 2]
 		"glare/1/model.yaml": {Data: []byte(manifest)},
 		"glare/1/model.onnx": {Data: g.File(t)},
 
+		"lit/1/model.yaml": {Data: []byte(manifest + "lighting: {brightness: [200, 200], red_to_blue: [1, 1]}\n")},
+		"lit/1/model.onnx": {Data: g.File(t)},
+
 		"binned/1/model.yaml": {Data: bytes.Replace([]byte(manifest), []byte("rgb"), []byte("rgb, decode: binned"), 1)},
 		"binned/1/model.onnx": {Data: g.File(t)},
 	}})

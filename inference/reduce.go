@@ -31,17 +31,22 @@ type reduction struct {
 // opens f, and returns inspection.ErrReduced if f lacks data that the recipe needs.
 func newReduction(in *instance, f *inspection.Frame) (r reduction, err error) {
 	isReduced := f.Image.Format == inspection.FormatReduced
-	if !isReduced && (!in.recipe.Keep.Reduced || f.Simulated) {
-		return r, nil
+	switch {
+	case isReduced:
+		alignment := reduced.AlignmentOf(&in.recipe.Reference, f.ReferenceKey())
+		r.from, err = reduced.Open(f.Image.Data.Bytes(), alignment, in.colour == imaging.Gray)
+	case in.recipe.Keep.Reduced && !f.Simulated:
+		r = beginReduction(in, f)
 	}
+	return r, err
+}
+
+// beginReduction prepares to write a reduced copy of the full frame f.
+func beginReduction(in *instance, f *inspection.Frame) (r reduction) {
 	r.copy.Alignment = reduced.AlignmentOf(&in.recipe.Reference, f.ReferenceKey())
-	if isReduced {
-		r.from, err = reduced.Open(f.Image.Data.Bytes(), r.copy.Alignment, in.colour == imaging.Gray)
-		return r, err
-	}
 	r.room = min(f.Image.Data.Len(), maxReducedBytes)
 	r.copy.LostColour = in.colour == imaging.Gray && imaging.HasColour(f.Image)
-	return r, nil
+	return r
 }
 
 // seesOnlyInput reports whether the model needs nothing but its one resized input image, which can then be stored in
@@ -64,9 +69,9 @@ func (l *loadedModel) isSurfaceModel() bool {
 }
 
 // encode serialises the inspected pixels of a frame, so that they can be stored in place of the whole image. It returns
-// nil if the whole image should be stored. Frames that did not pass are always stored whole.
-func (r *reduction) encode(verdict inspection.Verdict, facts inspection.ImageFacts) []byte {
-	if verdict != inspection.Pass || len(r.copy.Patches) == 0 {
+// nil if the whole image should be used.
+func (r *reduction) encode(facts inspection.ImageFacts) []byte {
+	if len(r.copy.Patches) == 0 {
 		return nil
 	}
 	r.copy.Facts = facts
@@ -95,6 +100,9 @@ func (s *frameTask) restore(dst *imaging.Image) error {
 	patch, err := s.reduction.from.Input(s.area(), s.in.model.specs[0].ResizeKey(), s.isPainted())
 	dst.SetInput(patch)
 	s.facts = s.reduction.from.Facts
+	if trained := s.in.model.lighting; trained.IsSet() && patch.MeanColour != nil {
+		s.lighting = trained.Deviation(*patch.MeanColour)
+	}
 	return err
 }
 
@@ -172,9 +180,9 @@ func (f *toolFrame) checkKept() error {
 
 // reduce encodes a copy of the frame that contains only the pixels used by the tools. It returns nil if no such copy
 // should be stored.
-func (f *toolFrame) reduce(verdict inspection.Verdict) []byte {
+func (f *toolFrame) reduce() []byte {
 	r := &f.reduction
-	if r.room == 0 || verdict != inspection.Pass {
+	if r.room == 0 {
 		return nil
 	}
 	r.copy.Facts = f.facts
@@ -196,5 +204,5 @@ func (f *toolFrame) reduce(verdict inspection.Verdict) []byte {
 		}
 		r.copy.Patches = append(r.copy.Patches, f.pixels.Window(w))
 	}
-	return r.encode(verdict, f.facts)
+	return r.encode(f.facts)
 }

@@ -101,12 +101,13 @@ type regionTask struct {
 	model  *loadedModel // nil if the tool has no model
 	object *objectCrop  // nil if the region has a fixed place
 
-	place    inspection.Placement // place records how the crop was fitted into the model's first input.
-	lighting string
-	answer   decode.Answer
-	output   inspection.Observation // output is the tool's result, with positions in frame coordinates.
-	started  time.Time              // started is when the tool or its model began to run.
-	timings  inspection.Timings
+	place      inspection.Placement // place records how the crop was fitted into the model's first input.
+	lighting   string
+	meanColour [3]float64 // meanColour is measured only if the model knows the lighting of its training images.
+	answer     decode.Answer
+	output     inspection.Observation // output is the tool's result, with positions in frame coordinates.
+	started    time.Time              // started is when the tool or its model began to run.
+	timings    inspection.Timings
 	// err says why the task did not finish. It is written by the frame's goroutine, never by a worker.
 	err error
 	// luma is a greyscale copy of the crop. It is saved only when a user is trying out a recipe.
@@ -243,7 +244,11 @@ func (c *regionCrop) Frame() (inspection.Pixels, inspection.Pose) {
 func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 	t.frame.engine.recordAliasing(t.model, t.area.Size(), t.area.Size())
 	if trained := t.model.lighting; trained.IsSet() {
-		t.lighting = trained.Deviation(th.imaging.MeanColour(th.crop))
+		t.meanColour = th.imaging.MeanColour(th.crop)
+		if t.input != nil && t.input.MeanColour != nil { // The crop is a kept input, which has been resized.
+			t.meanColour = *t.input.MeanColour
+		}
+		t.lighting = trained.Deviation(t.meanColour)
 	}
 	templates := t.frame.reference.crops[t.region.Name]
 	if templates == nil && needsReference(t.model.specs) {

@@ -338,7 +338,9 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	f.engine.observeScore(job, &o, &ruling)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
-	j.Reduced = f.reduce(ruling.Verdict)
+	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
+		j.Reduced = f.reduce()
+	}
 	if f.trial != nil {
 		f.fillTrial(o, ruling.Refusals)
 	}

@@ -98,6 +98,21 @@ func (f Forecast) Known() bool { return f.Takes > 0 }
 // Done returns the total predicted latency.
 func (f Forecast) Done() time.Duration { return f.Wait + f.Takes }
 
+// Reduction is the result of preparing a frame for another node, without running a model.
+type Reduction struct {
+	// Image contains only the pixels that the recipe's models see, in FormatReduced. It is nil if Judgement is set.
+	Image []byte
+	// Judgement is set if no model needs to see the frame, because its part is missing.
+	Judgement *Judgement
+	Timings   Timings // Timings has the time spent on waiting, decoding, locating and resizing.
+}
+
+// NetworkLink is the network connection from this node to another node.
+type NetworkLink struct {
+	Node              string  // Node is the name of the other node.
+	MegabitsPerSecond float64 // MegabitsPerSecond is the measured rate towards that node.
+}
+
 // Evidence adds a judgement to a frame that is already recorded. It is used for judgements that arrive late or twice.
 type Evidence interface {
 	Append(ctx context.Context, key FrameKey, j Judgement) error

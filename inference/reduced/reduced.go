@@ -43,6 +43,9 @@ type Patch struct {
 	Placement inspection.Placement `json:"placement,omitzero"`
 	// Painted is true for a model input whose background was painted over (see inspection.Recipe.PaintsFor).
 	Painted bool `json:"painted,omitempty"`
+	// MeanColour is the mean red, green and blue of Area before it was resized, from 0 to 255. A model compares it with
+	// the lighting of its training images. It is set only in an image that was made for another node.
+	MeanColour *[3]float64 `json:"mean_colour,omitempty"`
 
 	Width    int    `json:"width"`
 	Height   int    `json:"height"`
