@@ -97,13 +97,13 @@ func callFailure(ctx context.Context, err error) string {
 }
 
 // WarmModel asks the other running nodes to fetch, load and warm up a model version before it goes into use. It waits
-// until they finish or ctx is done. forRecipe is true if a recipe change needs the version, and false if the version
-// itself is being activated.
+// until they finish or ctx is done. The argument `recipe` names the recipe whose change needs the version, and is empty
+// if the version itself is being activated.
 //
 // It returns the errors by node name. An error that wraps inspection.ErrRefused means that the node cannot load the
 // version, so switching to it would break working recipes there.
-func (p *Peers) WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error {
-	req := &assayv1.WarmModelRequest{Model: proto.FromModelRef(ref), ForRecipe: forRecipe}
+func (p *Peers) WarmModel(ctx context.Context, ref inspection.ModelRef, recipe string) map[string]error {
+	req := &assayv1.WarmModelRequest{Model: proto.FromModelRef(ref), Recipe: recipe}
 	failed := map[string]error{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -149,6 +149,17 @@ func (p *Peers) warmModel(ctx context.Context, node string, req *assayv1.WarmMod
 		return refusalError(status.Convert(err).Message())
 	}
 	return errors.New(callFailure(ctx, err))
+}
+
+// KeepRecipes tells a node that this node's lines depend on it for the named recipes, so that it loads them and keeps
+// them loaded for half a minute.
+func (p *Peers) KeepRecipes(ctx context.Context, node string, recipes []string) error {
+	client, err := p.peerService(node)
+	if err != nil {
+		return err
+	}
+	_, err = client.KeepRecipes(ctx, &assayv1.KeepRecipesRequest{Recipes: recipes})
+	return err
 }
 
 // refusalError is an ErrRefused from another node, with that node's error message.

@@ -95,11 +95,11 @@ func TestWarmModelTellsARefusalFromADeadNode(t *testing.T) {
 		t.Skip("it waits for the check of the members")
 	}
 	peers := startModelPeer(t)
-	err := peers.WarmModel(t.Context(), inspection.ModelRef{Name: "unfit"}, false)["b"]
+	err := peers.WarmModel(t.Context(), inspection.ModelRef{Name: "unfit"}, "")["b"]
 	if !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), "its lines would stop") {
 		t.Errorf("got %v, want the node's refusal", err)
 	}
-	err = peers.WarmModel(t.Context(), inspection.ModelRef{Name: "hangs"}, false)["b"]
+	err = peers.WarmModel(t.Context(), inspection.ModelRef{Name: "hangs"}, "")["b"]
 	if err == nil || errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a node that hangs and leaves: got %v, want an error that is no refusal", err)
 	}

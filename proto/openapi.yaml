@@ -15488,6 +15488,20 @@ components:
         - partTime
         - finePartTime
         - imageFactor
+    NetworkLink:
+      type: object
+      properties:
+        node:
+          type: string
+          description: The name of the other node.
+        megabitsPerSecond:
+          type: number
+          description: The measured rate towards that node.
+          format: double
+      description: The network connection from the answering node to another node.
+      required:
+        - node
+        - megabitsPerSecond
     NewCamera:
       type: object
       properties:
@@ -19222,6 +19236,11 @@ components:
           items:
             type: string
           description: If the answering node alone is too slow for the station's budget or for the present rate, these are the names of the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty.
+        limitingLinks:
+          type: array
+          items:
+            $ref: '#/components/schemas/NetworkLink'
+          description: The network links that limit the station, because a node behind them could judge more of its frames in time than the link delivers. The list is empty if the answering node could keep up alone.
       description: A station's current and maximum throughput, estimated from its latest frames on one node.
       required:
         - line
@@ -19237,6 +19256,7 @@ components:
         - load
         - nodes
         - dependsOn
+        - limitingLinks
     StationHolder:
       type: object
       properties:

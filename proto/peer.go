@@ -51,6 +51,10 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 	if m.GetGuest() {
 		job.Origin = inspection.OriginGuest
 	}
+	// Only a node may send a reduced image, so ToFrame does not accept that format.
+	if f.GetHeader().GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_REDUCED {
+		job.Frame.Image.Format = inspection.FormatReduced
+	}
 	job.Frame.Key.Seq = m.GetKey().GetSeq()
 	job.Frame.Calibration = int(m.GetCalibration())
 	job.Frame.LocalTime = toLocalTime(m.GetLocalTime())

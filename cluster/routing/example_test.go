@@ -25,6 +25,12 @@ func (e *localEngine) Forecast(inspection.Job) inspection.Forecast {
 	return inspection.Forecast{Wait: e.queueTime, Takes: time.Minute, Each: time.Minute}
 }
 
+func (*localEngine) ForecastReduction(inspection.Job) (bytes int, f inspection.Forecast) { return 0, f }
+
+func (*localEngine) Reduce(context.Context, inspection.Job) (inspection.Reduction, error) {
+	return inspection.Reduction{}, inspection.ErrRefused
+}
+
 func (*localEngine) Devices() []inspection.DeviceStatus { return nil }
 
 func (e *localEngine) Inspect(context.Context, inspection.Job) (inspection.Judgement, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -32,18 +33,25 @@ type peer interface {
 	// inspection would take. The argument `reserve` is the time to set aside for network latency. An error means that
 	// the node gave no valid answer.
 	judge(ctx context.Context, job inspection.Job, reserve time.Duration, probeOnly bool) (reply, error)
+	// sendPadding sends the given number of meaningless bytes, and waits for the node to confirm them.
+	sendPadding(ctx context.Context, bytes int) error
 	Close() error
 }
 
 // grpcPeer implements peer over a gRPC connection.
-type grpcPeer struct{ *grpc.ClientConn }
+type grpcPeer struct {
+	*grpc.ClientConn
+	// writing is a semaphore that lets one large image be written at a time. HTTP/2 would interleave the images, so on a
+	// busy link all of them would arrive as late as the last one.
+	writing chan struct{}
+}
 
 func dial(t cluster.Transport, to cluster.Member) (peer, error) {
 	conn, err := t.Connect(to)
 	if err != nil {
 		return nil, err
 	}
-	return grpcPeer{conn}, nil
+	return grpcPeer{conn, make(chan struct{}, 1)}, nil
 }
 
 func (c grpcPeer) judge(
@@ -52,23 +60,11 @@ func (c grpcPeer) judge(
 	reserve time.Duration,
 	probeOnly bool,
 ) (r reply, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	call, err := assayv1.NewPeerServiceClient(c).Judge(proto.WithProtocol(ctx, inspection.Protocol))
-	if err != nil {
-		return r, err
-	}
-	request := &proto.Upstream{
-		Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, reserve)}},
-	}
+	var image *inspection.Buffer
 	if !probeOnly {
-		request.Image = job.Frame.Image.Data
+		image = job.Frame.Image.Data
 	}
-	// Ignore io.EOF from SendMsg, because CloseAndRecv then returns the real error.
-	if err := call.SendMsg(request); err != nil && !errors.Is(err, io.EOF) {
-		return r, err
-	}
-	answer, err := call.CloseAndRecv()
+	answer, err := c.call(ctx, proto.FromJob(job, reserve), image)
 	if err != nil {
 		return r, err
 	}
@@ -87,6 +83,52 @@ func (c grpcPeer) judge(
 	r.judgement, err = withLocalRefs(proto.ToJudgement(answer.GetJudgement()), job)
 	r.judgement.Reduced = answer.GetReducedImage()
 	return r, err
+}
+
+func (c grpcPeer) sendPadding(ctx context.Context, bytes int) error {
+	_, err := c.call(
+		ctx,
+		&assayv1.Frame{Job: &assayv1.Job{LinkTest: true}},
+		inspection.NewBuffer(nil, make([]byte, bytes)),
+	)
+	return err
+}
+
+// call makes one call of PeerService.Judge. The image may be nil.
+func (c grpcPeer) call(
+	ctx context.Context,
+	f *assayv1.Frame,
+	image *inspection.Buffer,
+) (*assayv1.JudgeResponse, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	written := func() {}
+	if image.Len() > linkTestBytes {
+		select {
+		case c.writing <- struct{}{}:
+			written = sync.OnceFunc(func() { <-c.writing })
+			defer written()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	call, err := assayv1.NewPeerServiceClient(c).Judge(proto.WithProtocol(ctx, inspection.Protocol))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNotSent, err)
+	}
+	// gRPC releases its reference to this buffer when it has written the last byte.
+	sent := inspection.NewBuffer(func() {
+		image.Release()
+		written()
+	}, image.Ref().Bytes())
+	request := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: f}}
+	err = call.SendMsg(&proto.Upstream{Msg: request, Image: sent})
+	sent.Release()
+	// Ignore io.EOF from SendMsg, because CloseAndRecv then returns the real error.
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return call.CloseAndRecv()
 }
 
 // withLocalRefs adapts a judgement from another node for recording on this one. It checks that the peer used the job's

@@ -14,11 +14,6 @@ const (
 	quoteTTL = 100 * time.Millisecond
 	// overdueGrace is the minimum extra time to wait for a peer whose answer is overdue.
 	overdueGrace = 20 * time.Millisecond
-	// latencyTTL is how long a measured network latency stays valid. Without a valid measurement, the router assumes
-	// the transfer time on a gigabit link plus one millisecond.
-	latencyTTL            = time.Second
-	assumedBytesPerSecond = 100_000_000
-	minLatency            = time.Millisecond
 	// maxQuotes limits how many forecasts are cached per peer. Without a limit, the cache would grow with each new
 	// recipe revision.
 	maxQuotes = 256
@@ -84,6 +79,7 @@ type peerState struct {
 	// suspended is set after a timeout or a failed call. The peer then gets no frames until it replies again.
 	suspended bool
 	backlog   backlog
+	link      link
 	// totalSent is the sum of the estimated processing times of all frames ever forwarded to the peer.
 	totalSent time.Duration
 	quotes    map[workloadKey]*quote
@@ -100,8 +96,10 @@ type quote struct {
 	// totalSentThen is the value of peerState.totalSent when the forecast arrived. It is used to work out how much work
 	// the peer has been given since.
 	totalSentThen time.Duration
-	latency       time.Duration // network round-trip time of the last frame
-	latencyAt     time.Time
+	// decoding is the part of `forecast` that a reduced image saves the peer. It is measured if hasDecoded is true.
+	decoding   time.Duration
+	hasDecoded bool
+	wholeUntil time.Time // The peer gets no reduced image before wholeUntil.
 	// readyAtRefusal is the ReadySet that the peer was advertising when it answered "model not ready". The router does
 	// not try the peer again until that set changes.
 	readyAtRefusal cluster.ReadySet
@@ -158,14 +156,6 @@ func (q *quote) declines(origin inspection.Origin) bool {
 // failed. The forecast is then useless, because a GPU may be many times faster than the CPU.
 func (p *peerState) hasOtherDevices(q *quote) bool {
 	return p.member.Devices != "" && p.member.Devices != q.devices
-}
-
-// expectedLatency returns the expected round-trip network time of a frame.
-func (q *quote) expectedLatency(job inspection.Job, now time.Time) time.Duration {
-	if now.Sub(q.latencyAt) < latencyTTL {
-		return q.latency
-	}
-	return minLatency + time.Duration(job.Frame.Image.Data.Len())*time.Second/assumedBytesPerSecond
 }
 
 // forecast estimates when the peer would finish one more frame. The argument `local` is this node's own forecast. A

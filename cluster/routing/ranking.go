@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/cluster"
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
@@ -28,7 +27,7 @@ type ranking struct {
 	members int       // length of the member list from which the ranking was built
 	builtAt time.Time // builtAt is zero if the ranking must be rebuilt before its next use.
 
-	probes    int // number of probes in flight for this workload
+	probes    int // number of probes and link tests in flight for this workload
 	probeEnds syncutil.Broadcast
 }
 
@@ -45,12 +44,8 @@ type rankedPeer struct {
 
 // rankingFor returns the ranking for the job's recipe and model, and rebuilds it first if it is out of date. The caller
 // must hold r.mu.
-func (r *Router) rankingFor(
-	job inspection.Job,
-	local inspection.Forecast,
-	members []cluster.Member,
-	now time.Time,
-) *ranking {
+func (r *Router) rankingFor(o *offer, members []cluster.Member, now time.Time) *ranking {
+	job := o.job
 	k := r.rankings[workloadOf(job)]
 	if k == nil {
 		if len(r.rankings) >= maxQuotes {
@@ -60,21 +55,16 @@ func (r *Router) rankingFor(
 		r.rankings[workloadOf(job)] = k
 	}
 	if k.members != len(members) || now.Sub(k.builtAt) >= rankingTTL {
-		r.rebuild(k, job, local, members, now)
+		r.rebuild(k, o, members, now)
 	}
 	return k
 }
 
 // rebuild fills k from the member list. It probes each peer that has joined, restarted or changed its devices. Of all
 // other peers, it probes only the one that was asked longest ago, so that a node's rate of probes does not depend on
-// the size of the cluster. The caller must hold r.mu.
-func (r *Router) rebuild(
-	k *ranking,
-	job inspection.Job,
-	local inspection.Forecast,
-	members []cluster.Member,
-	now time.Time,
-) {
+// the size of the cluster. It also starts the link tests that are due. The caller must hold r.mu.
+func (r *Router) rebuild(k *ranking, o *offer, members []cluster.Member, now time.Time) {
+	job := o.job
 	k.peers = k.peers[:0]
 	k.untimed = k.untimed[:0]
 	k.members = len(members)
@@ -90,21 +80,22 @@ func (r *Router) rebuild(
 		switch {
 		case !q.replied || p.hasOtherDevices(q):
 			if q.probes.due(now) {
-				r.probe(k, p, q, job, now)
+				r.probe(k, p, q, o, now)
 			}
 		case q.askedAt().Before(stalestAt):
 			stalest = p
 			stalestAt = q.askedAt()
 		}
+		r.testLink(k, p, job.Frame.Image.Data.Len(), now)
 		if q.replied && !q.forecast.Known() {
 			k.untimed = append(k.untimed, i)
 		}
-		speed := cmp.Or(q.best, local)
+		speed := cmp.Or(q.best, o.local)
 		rate := 1 / max(speed.Each, time.Microsecond).Seconds()
 		k.peers = append(k.peers, rankedPeer{member: i, id: p.member.ID, takes: speed.Takes, rate: rate})
 	}
 	if stalest != nil {
-		r.probe(k, stalest, stalest.quotes[workloadOf(job)], job, now)
+		r.probe(k, stalest, stalest.quotes[workloadOf(job)], o, now)
 	}
 	slices.SortFunc(k.peers, func(a, b rankedPeer) int { return cmp.Compare(a.takes, b.takes) })
 	sum := 0.0

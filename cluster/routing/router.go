@@ -24,13 +24,18 @@ type Engine interface {
 	inspection.Inspector
 	// Forecast estimates when the job would finish. It returns the zero value if there is no estimate.
 	Forecast(job inspection.Job) inspection.Forecast
+	// ForecastReduction estimates the size of the job's reduced image, and when Reduce would return it. The size is 0 if
+	// the recipe's frames cannot be reduced.
+	ForecastReduction(job inspection.Job) (bytes int, f inspection.Forecast)
+	// Reduce prepares the frame for another node. After an error, the whole frame can still be judged.
+	Reduce(ctx context.Context, job inspection.Job) (inspection.Reduction, error)
 	// Devices returns the devices on which the forecasts are based.
 	Devices() []inspection.DeviceStatus
 }
 
 // Router is an inspection.Inspector that sends each frame to the node expected to finish it first. It chooses between
-// this node and a few randomly drawn peers. A frame is forwarded at most once, and its result is always recorded by
-// this node.
+// this node and a few randomly drawn peers. A frame is sent to at most two peers, and its result is always recorded
+// by this node.
 type Router struct {
 	local   Engine
 	members func() []cluster.Member
@@ -38,6 +43,8 @@ type Router struct {
 	log     *slog.Logger
 	frames  *prometheus.CounterVec
 	hedged  prometheus.Counter
+	retried prometheus.Counter
+	sent    *prometheus.CounterVec
 
 	ctx  context.Context // cancelled by Close
 	stop context.CancelFunc
@@ -46,9 +53,15 @@ type Router struct {
 	mu       sync.Mutex
 	closed   bool
 	backlog  backlog               // frames in flight on the local engine
+	reducing backlog               // frames that the local engine is reducing
 	peers    map[string]*peerState // by Member.ID
 	rankings map[workloadKey]*ranking
 	judged   map[string]uint64 // number of frames judged, by node name
+	// dependencies has an entry for each recipe and line whose frames need a peer.
+	dependencies map[dependencyKey]*dependency
+	// aloneUntil is when this node would have finished its frames so far if it had forwarded none.
+	aloneUntil time.Time
+	linkTests  int // number of link tests in flight
 }
 
 var _ inspection.Inspector = (*Router)(nil)
@@ -58,7 +71,13 @@ const (
 	outcomeJudged    = "judged"
 	outcomeRefused   = "refused"
 	outcomeBroken    = "broken"    // the call ended without an answer
-	outcomeAbandoned = "abandoned" // the local engine finished first, or the frame was cancelled
+	outcomeAbandoned = "abandoned" // another attempt finished first, or the frame was cancelled
+)
+
+// These are the values of the "form" label on the metric assay_cluster_forwarded_bytes_total.
+const (
+	formWhole   = "whole"
+	formReduced = "reduced"
 )
 
 // NewRouter returns a Router that shares frames between the local engine and the other nodes. The function `members`
@@ -72,28 +91,39 @@ func NewRouter(
 ) *Router {
 	f := promauto.With(reg)
 	r := &Router{
-		local:    local,
-		members:  members,
-		log:      log,
-		peers:    map[string]*peerState{},
-		rankings: map[workloadKey]*ranking{},
-		judged:   map[string]uint64{},
-		dial:     func(m cluster.Member) (peer, error) { return dial(to, m) },
+		local:        local,
+		members:      members,
+		log:          log,
+		peers:        map[string]*peerState{},
+		rankings:     map[workloadKey]*ranking{},
+		judged:       map[string]uint64{},
+		dependencies: map[dependencyKey]*dependency{},
+		dial:         func(m cluster.Member) (peer, error) { return dial(to, m) },
 		frames: f.NewCounterVec(
 			prometheus.CounterOpts{
 				Name: "assay_cluster_forwarded_total",
-				Help: "Frames sent to another node: judged, refused, broken (no answer) or abandoned (this node was first).",
+				Help: "Frames sent to another node: judged, refused, broken (no answer) or abandoned (another node was first).",
 			},
 			[]string{"outcome"},
 		),
 		hedged: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_cluster_silent_total",
-			Help: "Forwarded frames that were also started here, because the other node stopped responding.",
+			Help: "Forwarded frames that were also started elsewhere, because the other node stopped responding.",
 		}),
+		retried: f.NewCounter(prometheus.CounterOpts{
+			Name: "assay_cluster_second_tries_total",
+			Help: "Frames that were forwarded a second time, because the first try failed and this node was too slow.",
+		}),
+		sent: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "assay_cluster_forwarded_bytes_total",
+			Help: "Bytes of the images that were sent to other nodes, by their form: whole or reduced.",
+		}, []string{"form"}),
 	}
 	for _, outcome := range []string{outcomeJudged, outcomeRefused, outcomeBroken, outcomeAbandoned} {
 		r.frames.WithLabelValues(outcome)
 	}
+	r.sent.WithLabelValues(formWhole)
+	r.sent.WithLabelValues(formReduced)
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	return r
 }
@@ -141,8 +171,18 @@ func (r *Router) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if !local.Known() {
 		return r.local.Inspect(ctx, job)
 	}
-	if target := r.choose(ctx, job, local); target != nil {
-		return r.forward(ctx, job, target)
+	o := &offer{job: job, local: local, reduction: r.reductionOf(job)}
+	target := r.choose(ctx, o)
+	if target != nil && target.isReduced {
+		if j := r.reduce(ctx, o, target); j != nil {
+			return *j, nil
+		}
+		if o.reduction.image == nil {
+			target = r.choose(ctx, o)
+		}
+	}
+	if target != nil {
+		return r.forward(ctx, o, target)
 	}
 	defer func() {
 		r.mu.Lock()
@@ -171,7 +211,7 @@ func (r *Router) stateOf(m *cluster.Member, all []cluster.Member) *peerState {
 				_ = r.removePeer(id) // the peer has left, so an error does not matter
 			}
 		}
-		p = &peerState{quotes: map[workloadKey]*quote{}}
+		p = &peerState{link: newLink(), quotes: map[workloadKey]*quote{}}
 		r.peers[m.ID] = p
 	}
 	p.member = *m
@@ -202,7 +242,7 @@ func (r *Router) connect(p *peerState) bool {
 
 // probe asks peer p how soon it could finish the job, without sending the image. It does not wait; the reply is stored
 // in q when it arrives. If an earlier probe for q is still in flight, probe does nothing. The caller must hold r.mu.
-func (r *Router) probe(k *ranking, p *peerState, q *quote, job inspection.Job, now time.Time) {
+func (r *Router) probe(k *ranking, p *peerState, q *quote, o *offer, now time.Time) {
 	if r.closed || q.probes.inFlight {
 		return
 	}
@@ -210,13 +250,17 @@ func (r *Router) probe(k *ranking, p *peerState, q *quote, job inspection.Job, n
 	k.probes++
 	conn := p.conn
 	ready := p.member.Ready
+	job := o.job
+	reduction := o.reduction.forecast
 	withImage := r.local.Forecast(job)
 	job.Frame.Image.Data = nil
 	withoutImage := r.local.Forecast(job)
 	r.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(r.ctx, probeTimeout)
 		defer cancel()
+		start := time.Now()
 		answer, err := r.judgeGuarded(ctx, conn, job, 0, true)
+		roundTrip := time.Since(start) - answer.took
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		q.probes.inFlight = false
@@ -226,7 +270,12 @@ func (r *Router) probe(k *ranking, p *peerState, q *quote, job inspection.Job, n
 			return
 		}
 		q.recordRefusal(answer.refusal, ready)
-		if p.recordForecast(q, scaleForecast(answer.forecast, withImage, withoutImage), time.Now()) {
+		p.link.observeRoundTrip(roundTrip)
+		f := scaleForecast(answer.forecast, withImage, withoutImage)
+		if reduction.Known() {
+			f = q.withDecoding(answer.forecast, p, reduction.Takes)
+		}
+		if p.recordForecast(q, f, time.Now()) {
 			k.invalidate()
 		}
 	})

@@ -110,7 +110,7 @@ func (s *Service) install(ctx context.Context, sent upload, author string) (*ass
 	resp := &assayv1.InstallAddonResponse{Id: ref.Name}
 	ctx, cancel := context.WithTimeout(ctx, peerWait)
 	defer cancel()
-	for node, err := range s.deps.Peers.WarmModel(ctx, ref, true) {
+	for node, err := range s.deps.Peers.WarmModel(ctx, ref, "") {
 		resp.Warnings = append(
 			resp.Warnings,
 			fmt.Sprintf(

@@ -156,9 +156,9 @@ type Limits struct {
 
 // Models says where models come from and what runs them.
 type Models struct {
-	// When the node's resident memory exceeds this limit, the least recently used recipes are unloaded. A recipe is
-	// never unloaded while it is selected in a station's job order, or used by a camera connected to any node. 0 means
-	// 70 % of the memory of the cgroup or machine.
+	// When the node's resident memory exceeds this limit, it unloads idle recipes, and then those that run only at other
+	// nodes. It never unloads the recipes of its own stations, nor those for which another node's line depends on it.
+	// 0 means 70 % of the memory of the cgroup or machine.
 	MemoryLimit Bytes `koanf:"memory_limit"`
 	// A folder of model versions to import when the node starts. Each version consists of model.onnx and model.yaml in
 	// <dir>/<name>/<version>. Existing versions are never replaced, and the node does not write to the folder. Empty:

@@ -31,6 +31,7 @@ func (n *Node) supplyFor(job inspection.Job) capacity.Supply {
 		s.Speed = shared.Speed
 		s.Busy = shared.Busy
 		s.Peers = shared.Peers
+		s.LimitingLinks = shared.LimitingLinks
 	}
 	return s
 }

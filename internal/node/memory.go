@@ -41,16 +41,6 @@ func residentBytes() int64 {
 	return int64(stat.ResidentMemory())
 }
 
-// demand returns the recipes that should stay loaded. It includes other nodes' stations, because any camera may fail
-// over to this node.
-func (n *Node) demand() catalog.Demand {
-	d := catalog.Demand{Changed: n.jobs.Changed(), OfCameras: n.cameras.Recipes()}
-	for _, order := range n.jobs.current() {
-		d.Ordered = append(d.Ordered, order.Recipe)
-	}
-	return d
-}
-
 func (n *Node) memoryStatus() inspection.MemoryStatus {
 	s := inspection.MemoryStatus{Resident: residentBytes(), Limit: n.memoryLimit}
 	s.Loaded = map[string]inspection.MemoryCost{}

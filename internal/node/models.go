@@ -73,11 +73,11 @@ func (p modelPeers) FetchModelFile(ctx context.Context, node, digest, name strin
 	return p.n.peers.FetchModelFile(ctx, node, digest, name, size)
 }
 
-func (p modelPeers) WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error {
+func (p modelPeers) WarmModel(ctx context.Context, ref inspection.ModelRef, recipe string) map[string]error {
 	if p.n.peers == nil {
 		return nil
 	}
-	return p.n.peers.WarmModel(ctx, ref, forRecipe)
+	return p.n.peers.WarmModel(ctx, ref, recipe)
 }
 
 // TeachConfig returns the configuration for package train. It uses the same ONNX Runtime library and image limits as

@@ -73,6 +73,7 @@ type Node struct {
 	engine       *inference.Engine
 	pipeline     *pipeline.Coordinator
 	capacity     *capacity.Meter
+	residency    residency
 	models       *registry.Registry
 	versions     *catalog.Versions
 	catalog      *catalog.Catalog
@@ -391,6 +392,8 @@ func (n *Node) Run(ctx context.Context) error {
 			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)
 		})
 		work.Go(func() { n.advertiseReady(ctx) })
+		work.Go(func() { n.renewDependencies(ctx) })
+		work.Go(func() { n.runEverySecond(ctx, "", n.checkStandby) })
 		n.startFencingTokenGossip(ctx, &work)
 		n.watchCutOff(ctx, &work)
 	}

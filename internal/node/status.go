@@ -75,7 +75,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	}
 	s.Warnings = append(s.Warnings, n.accessWarnings()...)
 	if n.members != nil {
-		s.Warnings = append(s.Warnings, n.members.RejectionWarnings()...)
+		s.Warnings = slices.Concat(s.Warnings, n.members.RejectionWarnings(), n.standbyWarnings())
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
 	s.Warnings = slices.Concat(s.Warnings, n.unvalidatedModelWarnings(ctx), n.goldenSetWarnings())

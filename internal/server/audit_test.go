@@ -251,6 +251,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/limits",
 		"ForwardWatch",
 		"LabelFolders", "FindUnrecorded", "FindTaughtImage", "SuggestAlarms",
+		"KeepRecipes",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

@@ -69,12 +69,14 @@ test.describe('on a node with a product', () => {
     const idle = { line: 'demo', station: 'aoi', partsPerMinute: 0, load: 2 }
     const figures = { state: 'CAPACITY_STATE_NEAR_LIMIT', frames: 1000, lateFrames: 2, nodes: 2 }
     const rates = { partsPerMinute: 1020, maxPartsPerMinute: 1200, load: 0.85, dependsOn: ['gpu'] }
-    const busy = { ...idle, ...figures, ...rates, budget: '0.2s', budgetUsed: 0.7 }
+    const limitingLinks = [{ node: 'gpu', megabitsPerSecond: 94.2 }]
+    const busy = { ...idle, ...figures, ...rates, limitingLinks, budget: '0.2s', budgetUsed: 0.7 }
     const nodes = [idle, busy].map((capacity) => ({ status: { capacity: [capacity] } }))
     await page.route('**/v1/nodes', (route) => route.fulfill({ json: { nodes } }))
     await page.reload()
     await expect(card(page, 'Capacity')).toContainText(/about 1,200.*70 % of 200 ms/)
     await expect(card(page, 'Capacity')).toContainText('this station depends on gpu.')
+    await expect(card(page, 'Capacity')).toContainText('connection to gpu carries about 94 Mbit/s')
     await expect(page.getByText('Use a smaller model')).toBeVisible()
     await page.getByRole('link', { name: 'All stations' }).click()
     await expect(card(page, 'All stations')).toContainText('1,020 of about 1,200 Near the limit')

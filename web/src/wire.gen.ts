@@ -6965,6 +6965,16 @@ export interface components {
              */
             tooSlowFor?: string;
         };
+        /** @description The network connection from the answering node to another node. */
+        NetworkLink: {
+            /** @description The name of the other node. */
+            node: string;
+            /**
+             * Format: double
+             * @description The measured rate towards that node.
+             */
+            megabitsPerSecond: number;
+        };
         /** @description The source of a new camera. */
         NewCamera: {
             /** @description genicam, uvc, rtsp or watch. */
@@ -9089,6 +9099,8 @@ export interface components {
             nodes: number;
             /** @description If the answering node alone is too slow for the station's budget or for the present rate, these are the names of the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty. */
             dependsOn: string[];
+            /** @description The network links that limit the station, because a node behind them could judge more of its frames in time than the link delivers. The list is empty if the answering node could keep up alone. */
+            limitingLinks: components["schemas"]["NetworkLink"][];
         };
         /** @description Says which node has the lease of a PLC-controlled station, as far as the answering node knows. The node with the lease matches camera images to the PLC's requests. */
         StationHolder: {
@@ -10653,6 +10665,7 @@ export type ModelInput = components['schemas']['ModelInput'];
 export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type MultiscaleCost = components['schemas']['MultiscaleCost'];
+export type NetworkLink = components['schemas']['NetworkLink'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
 export type NewProduct = components['schemas']['NewProduct'];

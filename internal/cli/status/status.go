@@ -174,6 +174,10 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 				strings.Join(peers, ", "),
 			)
 		}
+		for _, link := range c.GetLimitingLinks() {
+			fmt.Fprintf(a.Out, "  The network link to %s carries about %.0f Mbit/s, which limits the station.\n",
+				link.GetNode(), link.GetMegabitsPerSecond())
+		}
 	}
 	for _, h := range s.GetHolders() {
 		holder := "node " + h.GetNode()

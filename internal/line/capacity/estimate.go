@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 )
 
@@ -48,9 +49,10 @@ type usage struct {
 	slack float64
 	// speed is the total throughput of all usable nodes, and busy is how much of it is in use. Both are multiples of
 	// this node's throughput, so three identical nodes have a speed of 3.
-	speed, busy float64
-	peers       []string // peers names the usable nodes other than this node.
-	batched     bool     // batched is true if most frames ran on an accelerator, such as a GPU.
+	speed, busy   float64
+	peers         []string // peers names the usable nodes other than this node.
+	limitingLinks []inspection.NetworkLink
+	batched       bool // batched is true if most frames ran on an accelerator, such as a GPU.
 }
 
 // demand returns the fraction of this node's capacity that the station's frames need.
@@ -101,6 +103,7 @@ func usageOf(s Station, frames []frame, silence time.Duration, cores int) usage 
 	u.Nodes = latest.Nodes
 	u.speed = latest.Speed
 	u.peers = latest.Peers
+	u.limitingLinks = latest.LimitingLinks
 	u.creditShare = creditShareOf(frames)
 	u.Frames = len(frames)
 	u.BudgetUsed = budgetUsed(took, budgets)

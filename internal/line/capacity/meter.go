@@ -35,6 +35,8 @@ type Supply struct {
 	// Peers names the other nodes among them, the fastest first. If there are as many names as Nodes, this node is too
 	// slow for the budget.
 	Peers []string
+	// LimitingLinks lists the links behind which a peer could judge more frames in time than the link delivers.
+	LimitingLinks []inspection.NetworkLink
 	// Speed is the total capacity of these nodes, and Busy is the amount in use, where 1 is this node's capacity. For
 	// example, three equal nodes at half load have Speed 3 and Busy 1.5. Busy is 0 on a standalone node, whose Meter
 	// already sees the whole load.
@@ -239,6 +241,9 @@ func (m *Meter) Stations() []Station {
 		s := u.estimate(others, otherLines)
 		if s.State != Measuring && u.needsPeers(demand) {
 			s.DependsOn = u.peers
+		}
+		if len(s.DependsOn) > 0 || s.State >= NearLimit {
+			s.LimitingLinks = u.limitingLinks
 		}
 		if u.stopped {
 			s.PartsPerMinute = 0

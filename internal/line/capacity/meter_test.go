@@ -236,9 +236,18 @@ func TestStationSaysWhenItDependsOnAPeer(t *testing.T) {
 			l.supply.Nodes = c.nodes
 			l.supply.Speed = 10
 			l.supply.Peers = []string{"gpu"}
+			l.supply.LimitingLinks = []inspection.NetworkLink{{Node: "gpu", MegabitsPerSecond: 100}}
 			l.perMinute = c.perMinute
-			if got := strings.Join(l.run(l.newMeter()).DependsOn, ","); got != c.want {
+			s := l.run(l.newMeter())
+			if got := strings.Join(s.DependsOn, ","); got != c.want {
 				t.Errorf("%s: the station depends on %q, want %q", c.name, got, c.want)
+			}
+			if len(s.LimitingLinks) != len(s.DependsOn) {
+				t.Errorf(
+					"%s: got the links %v, want a link only if the station needs the peer",
+					c.name,
+					s.LimitingLinks,
+				)
 			}
 		})
 	}

@@ -50,6 +50,9 @@ type Station struct {
 	// DependsOn names the peers that can judge the station's frames, the fastest first. It is empty if this node could
 	// keep up alone.
 	DependsOn []string
+	// LimitingLinks lists the network links that keep peers from judging more of the station's frames in time. It is
+	// empty if this node keeps up alone.
+	LimitingLinks []inspection.NetworkLink
 
 	running time.Duration // running is how long the station has been sending frames without a pause.
 }
@@ -78,6 +81,13 @@ func (s Station) Warning() inspection.Problem {
 			"is late: %d of its last %d frames were not judged in time, at %.0f parts a minute"+remedy,
 			s.LateFrames, s.Frames, s.PartsPerMinute).
 			With("late", s.LateFrames).With("frames", s.Frames)
+	}
+	for _, link := range s.LimitingLinks {
+		warning.Text += fmt.Sprintf(
+			"; a faster link to node %s would help too, because the present one carries %.0f Mbit/s",
+			link.Node,
+			link.MegabitsPerSecond,
+		)
 	}
 	return warning.Prefixed(fmt.Sprintf("station %s/%s ", s.Line, s.Station)).AtStation(s.Line, s.Station)
 }

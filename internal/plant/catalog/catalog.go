@@ -82,9 +82,12 @@ type Catalog struct {
 	sizes      imageSizes
 	// modelsChanged is notified when recipes that failed to load should be retried.
 	modelsChanged syncutil.Broadcast
-	needed        syncutil.Broadcast // notified when a frame is waiting for its recipe
-	lastUse       sync.Map           // maps recipe names to the time.Time of their last use
-	overLimit     atomic.Bool        // memory is over the limit, and no recipe can be unloaded
+	needed        syncutil.Broadcast       // notified when a frame is waiting for its recipe
+	lastUse       sync.Map                 // maps recipe names to the time.Time of their last use
+	keptUntil     sync.Map                 // maps recipe names to the time.Time before which they must not be unloaded
+	lastRecipe    sync.Map                 // maps an inspection.CameraName to the recipe name of the camera's last frame
+	own           atomic.Pointer[[]string] // own is the result of OwnRecipes.
+	overLimit     atomic.Bool              // memory is over the limit, and no recipe can be unloaded
 
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
@@ -109,6 +112,9 @@ type recipeEntry struct {
 	candidate
 	model inspection.ModelRef
 	err   error // nil if the recipe is ready
+	// replacesLoaded is true if the recipe's previous entry was loaded. Loading this entry then needs no further room,
+	// because the previous entry's memory is about to be freed.
+	replacesLoaded bool
 }
 
 // candidate is a revision together with its parsed recipe.

@@ -114,15 +114,15 @@ func (c *Catalog) readyEntries() []*recipeEntry {
 	})
 }
 
-// warmUp loads and checks model version ref before it is activated, and prepares the recipes that will use it. They are
+// warmUp loads and checks model version ref before it is activated, and prepares the outdated recipes with it. They are
 // kept in v.warm until v.follow switches to them.
-func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
+func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef, outdated []*recipeEntry) error {
 	c := v.catalog
 	_, release, err := c.engine.Retain(ctx, ref.Name, ref.Version)
 	if err != nil {
 		return err
 	}
-	entries, err := c.prepareOn(ctx, ref)
+	entries, err := c.prepareOn(ctx, ref, outdated)
 	if err != nil {
 		c.freeModels(entries)
 		release()
@@ -158,10 +158,15 @@ func (v *Versions) discard(ref inspection.ModelRef) {
 }
 
 // preloadPeers asks the other nodes to load the models that `next` will newly need, so that frames do not wait when the
-// recipe switches to `next`. It does nothing if the current recipe is not ready.
+// recipe switches to `next`. It does nothing if the current recipe cannot judge.
 func (c *Catalog) preloadPeers(ctx context.Context, next draft.ResolvedRecipe) {
-	_, before, notReady := c.Resolve(next.Recipe.Name)
-	if c.versions == nil || notReady != nil {
+	current, before, notReady := c.Resolve(next.Recipe.Name)
+	switch {
+	case c.versions == nil:
+		return
+	case errors.Is(notReady, errUnloaded): // Other nodes may still have the recipe loaded.
+		before = current.ResolveModels(c.resolve)
+	case notReady != nil:
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recipeWait)
@@ -170,7 +175,7 @@ func (c *Catalog) preloadPeers(ctx context.Context, next draft.ResolvedRecipe) {
 		if slices.Contains(before.Members(), one) {
 			continue
 		}
-		for node, err := range c.versions.peers.WarmModel(ctx, one, true) {
+		for node, err := range c.versions.peers.WarmModel(ctx, one, next.Recipe.Name) {
 			c.log.Warn("a node is not ready for a recipe's new model",
 				"recipe", next.Recipe.Name, "node", node, "error", err)
 		}
@@ -190,13 +195,13 @@ func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
 	return nil
 }
 
-// Warm fetches a model version that another node is about to activate, and loads it if a recipe will use it. It
-// implements ingest.Models. A failure wraps inspection.ErrRefused if the activation would break a working recipe, and
-// ErrNotReady otherwise.
+// Warm fetches a model version that another node is about to activate, and loads it if a recipe will use it. Recipes
+// that this node has unloaded to save memory do not count. Warm implements ingest.Models. A failure wraps
+// inspection.ErrRefused if the activation would break a working recipe, and ErrNotReady otherwise.
 //
-// Set forRecipe if the version is needed for a recipe edit rather than an activation. Warm then always loads the
-// version, and returns any error unchanged.
-func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error {
+// If the version is needed for an edit of a recipe rather than for an activation, give that recipe's name. Warm then
+// returns any error unchanged.
+func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, recipe string) error {
 	// A reference without a version names an add-on, which only needs to be fetched.
 	if ref.Version == "" {
 		return retryUnready(ctx, sourceRetry, func() error { return v.registry.ObtainAddon(ctx, ref.Name) })
@@ -209,15 +214,15 @@ func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe 
 	if errors.Is(err, inspection.ErrNotReady) {
 		return err
 	}
-	if forRecipe {
-		if err != nil {
+	if recipe != "" {
+		if _, _, state := v.catalog.Resolve(recipe); err != nil || errors.Is(state, errUnloaded) {
 			return err
 		}
 		return v.preload(ctx, ref)
 	}
-	following := v.catalog.outdatedEntries(ref)
+	following := slices.DeleteFunc(v.catalog.outdatedEntries(ref), (*recipeEntry).isUnloaded)
 	if err == nil && len(following) > 0 {
-		err = v.warmUp(ctx, ref)
+		err = v.warmUp(ctx, ref, following)
 		v.follow() // the version may have been activated during the warm-up
 	}
 	if err == nil {

@@ -180,6 +180,9 @@ func (c *Catalog) replaceIf(old, next *recipeEntry) bool {
 func (c *Catalog) setEntry(name string, next *recipeEntry) {
 	if old := c.active[name]; old != nil && old.err == nil {
 		c.wg.Go(func() { c.retire(old) })
+		if next != nil {
+			next.replacesLoaded = true
+		}
 	}
 	if c.active[name] = next; next == nil {
 		delete(c.active, name)
@@ -194,7 +197,7 @@ func (c *Catalog) loadRecipes(ctx context.Context) {
 	defer tick.Stop()
 	retries := map[*recipeEntry]backoff{}
 	modelsChanged := c.modelsChanged.Next()
-	r := residency{Catalog: c, Memory: c.cfg.Memory, costs: map[string]int64{}}
+	r := residency{Catalog: c, Memory: c.cfg.Memory, costs: map[string]int64{}, refilledAt: map[string]time.Time{}}
 	isDue := func(entry *recipeEntry) bool { return errors.Is(entry.err, errLoading) || retries[entry].due() }
 	for ctx.Err() == nil {
 		select {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -22,19 +23,36 @@ type Memory struct {
 	Demand func() Demand
 }
 
-// Demand names the recipes that the plant's stations need now, at any node.
+// Demand names the recipes that the plant's stations use now.
 type Demand struct {
-	Ordered, OfCameras []string
-	Changed            <-chan struct{} // Changed is closed when any station gets a new job order.
+	// Own names the recipes of this node's stations. They are never unloaded.
+	Own []string
+	// Cameras names the cameras that send frames to this node. The recipe of each camera's last frame also counts as
+	// one of Own, because a camera may name its recipe frame by frame.
+	Cameras []inspection.CameraName
+	// Running names the recipes of the stations at all nodes. They stay loaded as far as they fit, and idle recipes make
+	// room for them.
+	Running []string
+	// Ordered names the recipes in the job orders of all stations. If there are any, a starting node postpones the idle
+	// recipes, so that it is ready sooner.
+	Ordered []string
+	Changed <-chan struct{} // Changed is closed when any station gets a new job order.
 }
 
 const (
-	// recentUse is how long a recipe stays loaded after its last frame, even if memory is short. This protects recipes
-	// that are in use but missing from Memory.Demand, because cameras name them frame by frame.
+	// recentUse is how long a recipe stays loaded after its last frame, even if memory is short.
 	recentUse = 10 * time.Second
-	// After memory has run short, idle recipes are reloaded only up to refillShare of the memory limit. Filling memory
-	// right up to the limit would make recipes load and unload over and over.
+	// keepForCamera is how long a recipe stays loaded for a camera that has asked for it. The camera uses another node
+	// meanwhile, and by default it tries this node again only every 15 s.
+	keepForCamera = time.Minute
+	// keepForPeer is how long a recipe stays loaded after another node has said that its line depends on this node.
+	keepForPeer = 30 * time.Second
+	// After memory has run short, recipes are reloaded only up to refillShare of the memory limit. Filling memory right
+	// up to the limit would make recipes load and unload over and over.
 	refillShare = 0.9
+	// refillPause is the shortest time between two reloads of a recipe that this node does not need. It ends the cycle
+	// of loading and unloading if the recipe takes more memory than estimated.
+	refillPause = 10 * time.Minute
 )
 
 // errUnloaded means that loading a recipe has been put off to save memory. It wraps errLoading, so that a frame that
@@ -67,14 +85,33 @@ type residency struct {
 	// settledFrom is the earliest time for the next memory check. By then, recently unloaded recipes will have freed
 	// their memory.
 	settledFrom time.Time
-	costs       map[string]int64 // the bytes that each unloaded recipe used
+	costs       map[string]int64     // the bytes that each unloaded recipe used
+	refilledAt  map[string]time.Time // when each recipe was last reloaded because there was room for it
 }
 
 // Need requests that a recipe be loaded, because its frames are expected soon. It does not block.
 func (c *Catalog) Need(name string) {
-	if _, _, err := c.Resolve(name); name != "" && errors.Is(err, errLoading) {
-		c.touch(name, false)
+	if _, _, err := c.Resolve(name); errors.Is(err, errLoading) {
+		c.keepLoaded(name, keepForCamera)
 	}
+}
+
+// KeepRecipes implements ingest.Models. It loads the named recipes whatever the memory limit says, and keeps them
+// loaded for keepForPeer. It does not block.
+func (v *Versions) KeepRecipes(names []string) {
+	for _, name := range names {
+		if r, _, _ := v.catalog.Resolve(name); r != nil {
+			v.catalog.keepLoaded(name, keepForPeer)
+		}
+	}
+}
+
+// keepLoaded protects a recipe from being unloaded for at least the given time, and wakes the loader.
+func (c *Catalog) keepLoaded(name string, length time.Duration) {
+	if until := time.Now().Add(length); until.After(timeIn(&c.keptUntil, name)) {
+		c.keptUntil.Store(name, until)
+	}
+	c.needed.Notify()
 }
 
 // touch records that a recipe is in use. Unless isLoaded is set, it also wakes the loader.
@@ -85,76 +122,107 @@ func (c *Catalog) touch(name string, isLoaded bool) {
 	}
 }
 
-func (c *Catalog) lastUsed(name string) time.Time {
-	stored, _ := c.lastUse.Load(name)
+// timeIn returns the time that a map has for a recipe, or the zero time.
+func timeIn(times *sync.Map, name string) time.Time {
+	stored, _ := times.Load(name)
 	at, _ := stored.(time.Time)
 	return at
 }
 
+// isNeeded reports whether a recipe must be loaded whatever the memory limit says, because one of this node's stations
+// uses it, or because a line at another node depends on this node.
 func (r *residency) isNeeded(entry *recipeEntry) bool {
-	return time.Since(r.lastUsed(entry.recipe.Name)) < r.recentUse || r.isNamed(entry.recipe.Name)
+	name := entry.recipe.Name
+	return time.Since(timeIn(&r.lastUse, name)) < r.recentUse || slices.Contains(r.demand.Own, name) ||
+		time.Now().Before(timeIn(&r.keptUntil, name))
 }
 
-func (r *residency) isNamed(name string) bool {
-	return slices.Contains(r.demand.Ordered, name) || slices.Contains(r.demand.OfCameras, name)
+func (r *residency) isRunning(entry *recipeEntry) bool {
+	return slices.Contains(r.demand.Running, entry.recipe.Name)
 }
 
 func (r *residency) readDemand() {
 	if r.Demand != nil {
 		r.demand = r.Demand()
 	}
+	r.demand.Own = slices.Clip(r.demand.Own)
+	r.lastRecipe.Range(func(camera, recipe any) bool {
+		//nolint:forcetypeassert // the types are those of Catalog.lastRecipe
+		if slices.Contains(r.demand.Cameras, camera.(inspection.CameraName)) {
+			r.demand.Own = append(r.demand.Own, recipe.(string))
+		} else {
+			r.lastRecipe.Delete(camera)
+		}
+		return true
+	})
+	r.own.Store(new(r.demand.Own))
 }
 
-// queue returns the recipes to load. Recipes that stations need now come first. The rest are left out if memory is
-// short, or if a starting node is still loading the recipes for its job orders.
+// OwnRecipes returns the names of the recipes that this node's stations use, as of the last second. The list may contain
+// duplicates and empty names, and the caller must not change it.
+func (c *Catalog) OwnRecipes() []string {
+	if own := c.own.Load(); own != nil {
+		return *own
+	}
+	return nil
+}
+
+// queue returns the recipes to load, in this order: those that this node needs, those that run at other nodes, and the
+// idle ones. Only the needed recipes are loaded while memory is short. The idle recipes also wait while a starting node
+// loads the recipes of the job orders, and while they would take the room of a running recipe.
 func (r *residency) queue() []*recipeEntry {
 	r.readDemand()
 	used := r.usedBytes()
+	idleWait := r.roomToMake(used) > 0 || time.Now().Before(r.settledFrom)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ordersFirst := !r.startupDone && slices.ContainsFunc(r.demand.Ordered, func(name string) bool {
 		return r.active[name] != nil
 	})
-	var needed, others []*recipeEntry
+	var needed, running, changed, idle []*recipeEntry
 	for _, name := range r.names() {
 		entry := r.active[name]
-		if r.isNamed(name) {
+		if slices.Contains(r.demand.Own, name) {
 			r.lastUse.Store(name, time.Now())
 		}
 		if entry == nil || entry.err == nil {
 			continue
 		}
 		isNeeded := r.isNeeded(entry)
+		isRunning := r.isRunning(entry)
+		fits := r.shortfall(used, name) <= 0 && (isRunning || !ordersFirst)
 		switch {
 		case isNeeded && entry.isUnloaded():
 			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errLoading})
-		case !isNeeded && entry.isDue() && (ordersFirst || !r.hasRoom(used, name)):
+		case !isNeeded && entry.isDue() && !fits && !(isRunning && entry.replacesLoaded):
 			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errUnloaded})
 		}
 		switch entry = r.active[name]; {
 		case r.unsubmitted[name]:
 		case isNeeded:
 			needed = append(needed, entry)
-		case !entry.isUnloaded() || !ordersFirst && r.hasRoom(used, name):
-			others = append(others, entry)
+		case entry.isUnloaded() && !(fits && r.mayRefill(name)):
+		case isRunning:
+			running = append(running, entry)
+		case !entry.isUnloaded(): // New and changed recipes go before those that were unloaded or postponed.
+			changed = append(changed, entry)
+		case !idleWait:
+			idle = append(idle, entry)
 		}
 	}
 	if ordersFirst {
 		r.endStartupIfServed()
 	}
-	// Load new and changed recipes before the recipes that were unloaded or postponed.
-	due := slices.DeleteFunc(slices.Clone(others), (*recipeEntry).isUnloaded)
-	return slices.Concat(
-		needed,
-		due,
-		slices.DeleteFunc(others, func(entry *recipeEntry) bool { return !entry.isUnloaded() }),
-	)
+	return slices.Concat(needed, running, changed, idle)
 }
 
 // endStartupIfServed marks startup as done once every recipe that a station needs has finished loading. Unused recipes
 // may still be loading. The caller must hold mu.
 func (r *residency) endStartupIfServed() {
-	isAwaited := func(name string) bool { return r.isNamed(name) && r.entryOf(name).isDue() }
+	isAwaited := func(name string) bool {
+		entry := r.entryOf(name)
+		return entry.isDue() && (r.isRunning(entry) || slices.Contains(r.demand.Own, name))
+	}
 	if r.scanned && !slices.ContainsFunc(r.names(), isAwaited) {
 		r.startupDone = true
 		r.notifyChanged()
@@ -176,6 +244,9 @@ func (r *residency) loadOrYield(ctx context.Context, entry *recipeEntry) *recipe
 		}
 		select {
 		case next := <-done:
+			if entry.isUnloaded() && next.err == nil && r.wasFull {
+				r.refilledAt[entry.recipe.Name] = time.Now()
+			}
 			return next
 		case <-needed:
 		case <-r.demand.Changed:
@@ -201,11 +272,43 @@ func (r *residency) usedBytes() int64 {
 	return r.Used()
 }
 
-func (r *residency) hasRoom(used int64, name string) bool {
+// shortfall returns how many bytes must be freed before the named recipe may be loaded. It fits if that is not positive.
+func (r *residency) shortfall(used int64, name string) int64 {
 	if r.wasFull {
-		return float64(used+r.costs[name]) < refillShare*float64(r.Limit)
+		return used + r.costs[name] - int64(refillShare*float64(r.Limit))
 	}
-	return used <= r.Limit
+	return used - r.Limit
+}
+
+func (r *residency) mayRefill(name string) bool {
+	at, wasRefilled := r.refilledAt[name]
+	return !wasRefilled || time.Since(at) >= refillPause
+}
+
+// roomToMake returns how many bytes of idle recipes must be unloaded so that one more running recipe fits. It returns 0
+// if all running recipes are loaded, or if unloading all idle recipes would not be enough.
+func (r *residency) roomToMake(used int64) (bytes int64) {
+	var shortfalls []int64
+	r.mu.RLock()
+	for _, name := range r.demand.Running {
+		if entry := r.active[name]; entry != nil && entry.isUnloaded() && r.mayRefill(name) {
+			shortfalls = append(shortfalls, r.shortfall(used, name))
+		}
+	}
+	r.mu.RUnlock()
+	if len(shortfalls) == 0 {
+		return 0
+	}
+	var idle int64
+	for _, entry := range r.readyEntries() {
+		if !r.isNeeded(entry) && !r.isRunning(entry) {
+			idle += r.engine.Memory(entry.recipe, entry.model).Own
+		}
+	}
+	if least := slices.Min(shortfalls); least <= idle {
+		return max(least, 0)
+	}
+	return 0
 }
 
 func (r *residency) trim() {
@@ -214,12 +317,15 @@ func (r *residency) trim() {
 	}
 }
 
-// unloadExcess unloads the least recently used recipes until the estimated memory use is within the limit.
+// unloadExcess unloads recipes until the estimated memory use is within the limit, and until a running recipe that
+// waits for room fits. Idle recipes go before running ones, and among each the least recently used goes first.
 func (r *residency) unloadExcess() {
 	if r.Limit == 0 || time.Now().Before(r.settledFrom) {
 		return
 	}
-	excess := r.Used() - r.Limit
+	r.readDemand()
+	used := r.Used()
+	excess := max(used-r.Limit, r.roomToMake(used))
 	if excess <= 0 {
 		r.wasOver = false
 		r.overLimit.Store(false)
@@ -234,14 +340,15 @@ func (r *residency) unloadExcess() {
 		return
 	}
 	r.wasFull = true
-	r.readDemand()
-	idle := slices.DeleteFunc(r.readyEntries(), r.isNeeded)
-	slices.SortFunc(idle, func(a, entry *recipeEntry) int {
-		byUse := r.lastUsed(a.recipe.Name).Compare(r.lastUsed(entry.recipe.Name))
-		return cmp.Or(byUse, cmp.Compare(entry.recipe.Name, a.recipe.Name))
+	spare := slices.DeleteFunc(r.readyEntries(), r.isNeeded)
+	slices.SortFunc(spare, func(a, b *recipeEntry) int {
+		byUse := timeIn(&r.lastUse, a.recipe.Name).Compare(timeIn(&r.lastUse, b.recipe.Name))
+		return cmp.Or(byUse, cmp.Compare(b.recipe.Name, a.recipe.Name))
 	})
-	r.overLimit.Store(len(idle) == 0)
-	for _, entry := range idle {
+	r.overLimit.Store(len(spare) == 0)
+	idle := slices.DeleteFunc(slices.Clone(spare), r.isRunning)
+	running := slices.DeleteFunc(spare, func(entry *recipeEntry) bool { return !r.isRunning(entry) })
+	for _, entry := range slices.Concat(idle, running) {
 		cost := r.engine.Memory(entry.recipe, entry.model)
 		if excess > 0 && r.replaceIf(entry, &recipeEntry{candidate: entry.candidate, err: errUnloaded}) {
 			r.log.Info("recipe is unloaded to stay within models.memory_limit", "recipe", entry.recipe.Name)
@@ -257,8 +364,9 @@ func (c *Catalog) memoryWarnings() []inspection.Problem {
 		return nil
 	}
 	return []inspection.Problem{inspection.Problemf("MEMORY_OVER_LIMIT",
-		"the node needs more than its models.memory_limit of %s for the recipes in use: "+
-			"raise the limit, add memory, or end the job orders of idle stations",
+		"the node needs more than its models.memory_limit of %s for the recipes of its own stations "+
+			"and of the lines that depend on it: "+
+			"raise the limit, add memory, or end the job orders of its idle stations",
 		humanize.IBytes(uint64(c.cfg.Memory.Limit))).
 		With("limit", humanize.IBytes(uint64(c.cfg.Memory.Limit)))}
 }

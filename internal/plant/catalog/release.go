@@ -392,7 +392,7 @@ func (c *Catalog) commit(
 		}
 		defer done()
 		for _, ref := range warm { // warm up again, in case recipes have changed meanwhile
-			if err := v.warmUp(ctx, ref); err != nil {
+			if err := v.warmUp(ctx, ref, c.outdatedEntries(ref)); err != nil {
 				return nil, err
 			}
 		}

@@ -65,7 +65,7 @@ const (
 
 // Peers asks the other nodes of a cluster to load a model. See the implementation, cluster.Peers, for details.
 type Peers interface {
-	WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error
+	WarmModel(ctx context.Context, ref inspection.ModelRef, recipe string) map[string]error
 }
 
 // Versions adds and removes the plant's model versions, and switches the catalog's recipes to the versions that a release
@@ -147,7 +147,7 @@ func (t *turn) end() {
 // v.discard, to free its memory.
 func (v *Versions) warmAll(ctx context.Context, r *releaseAttempt) (warm []inspection.ModelRef, err error) {
 	for _, ref := range r.draft.Models {
-		switch err := v.warmUp(ctx, ref); {
+		switch err := v.warmUp(ctx, ref, v.catalog.outdatedEntries(ref)); {
 		case err != nil && len(r.draft.Recipes) > 0 && ctx.Err() == nil:
 			// warmUp tried the model with the active recipes, which this draft is about to change. Ignore the error,
 			// because the model has already been tried with the draft's recipes.
@@ -182,7 +182,7 @@ func (v *Versions) warmPeers(
 	}
 	waiting, cancel := context.WithTimeoutCause(ctx, wait, fmt.Errorf("it took more than %v", wait))
 	defer cancel()
-	failed := v.peers.WarmModel(waiting, ref, false)
+	failed := v.peers.WarmModel(waiting, ref, "")
 	var warnings []string
 	for _, node := range slices.Sorted(maps.Keys(failed)) {
 		err := failed[node]
@@ -195,14 +195,20 @@ func (v *Versions) warmPeers(
 	return strings.Join(warnings, "; "), ctx.Err()
 }
 
-// prepareOn gets ready to activate the model version ref. It prepares each affected recipe with that version, and
-// returns the new entries. Errors from recipes that were already failing are ignored. The caller must pass the entries
-// to freeModels, even on error.
-func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*recipeEntry, error) {
+// prepareOn gets ready to activate the model version ref. It prepares each of the given recipes with that version, and
+// returns the new entries. A recipe that was unloaded to save memory is only tried, and stays unloaded. Errors from
+// recipes that were already failing are ignored. The caller must pass the entries to freeModels, even on error.
+func (c *Catalog) prepareOn(
+	ctx context.Context,
+	ref inspection.ModelRef,
+	outdated []*recipeEntry,
+) ([]*recipeEntry, error) {
 	var next []*recipeEntry
-	for _, r := range c.outdatedEntries(ref) {
+	for _, r := range outdated {
 		got, err := c.engine.PrepareOn(ctx, r.recipe, versionsWith(r.recipe, ref))
 		switch {
+		case err == nil && r.isUnloaded():
+			c.engine.Release(r.recipe, got)
 		case err == nil:
 			next = append(next, &recipeEntry{
 				candidate: r.candidate,

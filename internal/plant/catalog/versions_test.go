@@ -28,7 +28,7 @@ type versionsFixture struct {
 	*fixture
 	*Versions
 	// warmPeers fakes the other nodes' answers when they are asked to preload a model.
-	warmPeers func(ctx context.Context, forRecipe bool) map[string]error
+	warmPeers func(ctx context.Context, recipe string) map[string]error
 }
 
 // withVersions returns the fixture. The maps contain the files of further models.
@@ -46,7 +46,7 @@ func withVersions(t *testing.T, more ...fstest.MapFS) *versionsFixture {
 	fsys["a/1/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest)}
 	s := &versionsFixture{
 		fixture:   newFixture(t, time.Hour),
-		warmPeers: func(context.Context, bool) map[string]error { return nil },
+		warmPeers: func(context.Context, string) map[string]error { return nil },
 	}
 	found, errFound := models.Open(models.Root{Name: "here", FS: fsys})
 	copies, errCopies := models.OpenStore(models.StoreConfig{Dir: t.TempDir()})
@@ -66,8 +66,8 @@ func withVersions(t *testing.T, more ...fstest.MapFS) *versionsFixture {
 	return s
 }
 
-func (s *versionsFixture) WarmModel(ctx context.Context, _ inspection.ModelRef, forRecipe bool) map[string]error {
-	return s.warmPeers(ctx, forRecipe)
+func (s *versionsFixture) WarmModel(ctx context.Context, _ inspection.ModelRef, recipe string) map[string]error {
+	return s.warmPeers(ctx, recipe)
 }
 
 // activateElsewhere activates a model version without going through this catalog, as if another node had done so.
@@ -394,7 +394,7 @@ func TestReplacedVersionDoesNotJudgeWhileTheNewOneLoads(t *testing.T) {
 
 func TestWarmVersionTakesOverWithoutLoading(t *testing.T) {
 	s, _ := judging(t)
-	if err := s.Warm(t.Context(), s.two(), false); err != nil || s.version("a") != "1" {
+	if err := s.Warm(t.Context(), s.two(), ""); err != nil || s.version("a") != "1" {
 		t.Fatalf("got %v, a on %q; want it still on 1", err, s.version("a"))
 	}
 	s.activateElsewhere(s.two())
@@ -406,7 +406,7 @@ func TestWarmVersionTakesOverWithoutLoading(t *testing.T) {
 func TestWarmRefusesWhatWouldStopARecipe(t *testing.T) {
 	s, _ := judging(t)
 	s.engine.hold = func(context.Context) error { return inspection.ErrGolden }
-	if err := s.Warm(t.Context(), s.two(), false); !errors.Is(err, inspection.ErrRefused) {
+	if err := s.Warm(t.Context(), s.two(), ""); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
 }
@@ -414,7 +414,7 @@ func TestWarmRefusesWhatWouldStopARecipe(t *testing.T) {
 func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 	s, _ := judging(t)
 	answer := func(err error) {
-		s.warmPeers = func(ctx context.Context, _ bool) map[string]error {
+		s.warmPeers = func(ctx context.Context, _ string) map[string]error {
 			if _, bounded := ctx.Deadline(); !bounded {
 				t.Error("the wait has no limit")
 			}
@@ -438,7 +438,7 @@ func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 		t.Errorf("a rollback: got %+v, %v; want it done with a warning", a, err)
 	}
 
-	s.warmPeers = func(context.Context, bool) map[string]error {
+	s.warmPeers = func(context.Context, string) map[string]error {
 		s.activateElsewhere(s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "1"}))
 		return nil
 	}
@@ -455,8 +455,8 @@ func TestOtherNodesLoadARecipesNewModelFirst(t *testing.T) {
 	// Each time the peers are asked to preload a model, note in `asked` which model version recipe "a" is using at that
 	// moment.
 	var asked []string
-	s.warmPeers = func(_ context.Context, forRecipe bool) map[string]error {
-		if forRecipe {
+	s.warmPeers = func(_ context.Context, recipe string) map[string]error {
+		if recipe != "" {
 			asked = append(asked, s.version("a"))
 		}
 		return nil

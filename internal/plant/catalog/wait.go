@@ -32,6 +32,7 @@ type waitForModel struct {
 func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if job.Recipe != nil {
 		p.catalog.touch(job.Recipe.Name, true)
+		p.catalog.lastRecipe.Store(job.Frame.Key.CameraName(), job.Recipe.Name)
 	}
 	if job.Recipe != nil && job.Model == (inspection.ModelRef{}) {
 		r, model, err := p.catalog.waitUntilLoaded(ctx, job.Recipe.Name, job.Deadline)

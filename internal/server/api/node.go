@@ -102,6 +102,10 @@ func fromCapacity(stations []capacity.Station) (out []*assayv1.StationCapacity) 
 		capacity.Late:      assayv1.CapacityState_CAPACITY_STATE_LATE,
 	}
 	for _, s := range stations {
+		var links []*assayv1.NetworkLink
+		for _, l := range s.LimitingLinks {
+			links = append(links, &assayv1.NetworkLink{Node: l.Node, MegabitsPerSecond: l.MegabitsPerSecond})
+		}
 		out = append(out, &assayv1.StationCapacity{
 			Line:              s.Line,
 			Station:           s.Station,
@@ -116,6 +120,7 @@ func fromCapacity(stations []capacity.Station) (out []*assayv1.StationCapacity) 
 			Load:              s.Load,
 			Nodes:             uint32(s.Nodes),
 			DependsOn:         s.DependsOn,
+			LimitingLinks:     links,
 		})
 	}
 	return out

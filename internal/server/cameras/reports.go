@@ -140,18 +140,11 @@ func (r *Registry) ListNames() (names []inspection.CameraName) {
 	return names
 }
 
-// Recipes returns the recipes requested by the cameras connected to any node. The list is unsorted and may contain
-// duplicates.
-func (r *Registry) Recipes() (names []string) {
+// Senders returns the cameras that are connected to this node or call it, and the cameras that are connected to other
+// nodes. Both lists are unsorted, and include simulated cameras.
+func (r *Registry) Senders() (local, remote []inspection.CameraConn) {
+	local = slices.DeleteFunc(r.Connections(), func(c inspection.CameraConn) bool { return c.Closed })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, camera := range r.cameras {
-		for _, c := range camera.conns {
-			names = append(names, c.currentReport().Recipe)
-		}
-	}
-	for _, c := range r.remoteConns {
-		names = append(names, c.Recipe)
-	}
-	return names
+	return local, slices.Clone(r.remoteConns)
 }

@@ -189,7 +189,7 @@ func (st *stream) receiveHello() error {
 	st.registerCamera(h, report)
 	// Start loading the recipe now rather than at the first frame. A client may keep reconnecting, without sending a
 	// frame, until the recipe is ready.
-	st.svc.deps.Catalog.Need(st.recipe)
+	st.svc.deps.Catalog.Need(cmp.Or(st.recipe, st.currentOrder().Recipe))
 
 	lastSent := sentState{
 		peersChanged:  st.svc.deps.Cluster.Changed(),

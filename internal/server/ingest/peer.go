@@ -84,6 +84,9 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		return status.Error(codes.InvalidArgument,
 			"the message is not a frame with a job: cameras call InspectionService.Inspect")
 	}
+	if frame.GetJob().GetLinkTest() {
+		return rpc.SendAndClose(&assayv1.JudgeResponse{})
+	}
 	job := proto.ToJob(frame, image, received)
 	answer := &assayv1.JudgeResponse{}
 	digests := frame.GetJob()

@@ -17,9 +17,11 @@ import (
 type Models interface {
 	// SendFile writes the named file of a model version to w. The digest identifies the version.
 	SendFile(digest, name string, w io.Writer) error
-	// Warm loads a model version ahead of its first use. The argument forRecipe is true if a recipe is about to use the
-	// version, and false if the version is about to be activated.
-	Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error
+	// Warm loads a model version ahead of its first use. The argument `recipe` names the recipe that is about to use
+	// the version, and is empty if the version is about to be activated.
+	Warm(ctx context.Context, ref inspection.ModelRef, recipe string) error
+	// KeepRecipes loads the named recipes, and keeps them loaded for a while. It must not block.
+	KeepRecipes(names []string)
 }
 
 // FetchModelFile implements assayv1.PeerServiceServer.
@@ -52,8 +54,17 @@ func (w *chunkWriter) Write(b []byte) (int, error) {
 func (s *PeerService) WarmModel(ctx context.Context, r *assayv1.WarmModelRequest) (*assayv1.WarmModelResponse, error) {
 	ctx, cancel := s.deps.Drain.Context(ctx)
 	defer cancel()
-	if err := s.deps.Models.Warm(ctx, proto.ToModelRef(r.GetModel()), r.GetForRecipe()); err != nil {
+	if err := s.deps.Models.Warm(ctx, proto.ToModelRef(r.GetModel()), r.GetRecipe()); err != nil {
 		return nil, s.deps.Errors.Status(ctx, "WarmModel", err)
 	}
 	return &assayv1.WarmModelResponse{}, nil
+}
+
+// KeepRecipes implements assayv1.PeerServiceServer.
+func (s *PeerService) KeepRecipes(
+	_ context.Context,
+	r *assayv1.KeepRecipesRequest,
+) (*assayv1.KeepRecipesResponse, error) {
+	s.deps.Models.KeepRecipes(r.GetRecipes())
+	return &assayv1.KeepRecipesResponse{}, nil
 }

@@ -107,7 +107,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
 	"/assay.v1.HandshakeHolderService/ForwardWatch", "/assay.v1.HandshakeHolderService/ForwardWrite",
 	"/assay.v1.HandshakeHolderService/ForwardSelect", "/assay.v1.AdapterService/ForwardAssemblies",
-	"/assay.v1.PeerService/Write",
+	"/assay.v1.PeerService/Write", "/assay.v1.PeerService/KeepRecipes",
 	"/assay.v1.PeerService/GetDatabaseContact", "/assay.v1.PeerService/FindUnrecorded",
 	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/FetchModelFile", "/assay.v1.PeerService/WarmModel",
 }

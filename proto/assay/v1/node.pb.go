@@ -569,7 +569,10 @@ type StationCapacity struct {
 	Nodes uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// If the answering node alone is too slow for the station's budget or for the present rate, these are the names of
 	// the other nodes that can inspect the frames in time, the fastest first. Otherwise the list is empty.
-	DependsOn     []string `protobuf:"bytes,13,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
+	DependsOn []string `protobuf:"bytes,13,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
+	// The network links that limit the station, because a node behind them could judge more of its frames in time than
+	// the link delivers. The list is empty if the answering node could keep up alone.
+	LimitingLinks []*NetworkLink `protobuf:"bytes,20,rep,name=limiting_links,json=limitingLinks,proto3" json:"limiting_links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +698,68 @@ func (x *StationCapacity) GetDependsOn() []string {
 	return nil
 }
 
+func (x *StationCapacity) GetLimitingLinks() []*NetworkLink {
+	if x != nil {
+		return x.LimitingLinks
+	}
+	return nil
+}
+
+// The network connection from the answering node to another node.
+type NetworkLink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the other node.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The measured rate towards that node.
+	MegabitsPerSecond float64 `protobuf:"fixed64,2,opt,name=megabits_per_second,json=megabitsPerSecond,proto3" json:"megabits_per_second,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *NetworkLink) Reset() {
+	*x = NetworkLink{}
+	mi := &file_assay_v1_node_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NetworkLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NetworkLink) ProtoMessage() {}
+
+func (x *NetworkLink) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NetworkLink.ProtoReflect.Descriptor instead.
+func (*NetworkLink) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *NetworkLink) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *NetworkLink) GetMegabitsPerSecond() float64 {
+	if x != nil {
+		return x.MegabitsPerSecond
+	}
+	return 0
+}
+
 // The node's main memory.
 type Memory struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -712,7 +777,7 @@ type Memory struct {
 
 func (x *Memory) Reset() {
 	*x = Memory{}
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +789,7 @@ func (x *Memory) String() string {
 func (*Memory) ProtoMessage() {}
 
 func (x *Memory) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +802,7 @@ func (x *Memory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Memory.ProtoReflect.Descriptor instead.
 func (*Memory) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Memory) GetResidentBytes() uint64 {
@@ -780,7 +845,7 @@ type MemoryCost struct {
 
 func (x *MemoryCost) Reset() {
 	*x = MemoryCost{}
-	mi := &file_assay_v1_node_proto_msgTypes[7]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -792,7 +857,7 @@ func (x *MemoryCost) String() string {
 func (*MemoryCost) ProtoMessage() {}
 
 func (x *MemoryCost) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[7]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -805,7 +870,7 @@ func (x *MemoryCost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCost.ProtoReflect.Descriptor instead.
 func (*MemoryCost) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MemoryCost) GetOwnBytes() uint64 {
@@ -841,7 +906,7 @@ type StationStatus struct {
 
 func (x *StationStatus) Reset() {
 	*x = StationStatus{}
-	mi := &file_assay_v1_node_proto_msgTypes[8]
+	mi := &file_assay_v1_node_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +918,7 @@ func (x *StationStatus) String() string {
 func (*StationStatus) ProtoMessage() {}
 
 func (x *StationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[8]
+	mi := &file_assay_v1_node_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +931,7 @@ func (x *StationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationStatus.ProtoReflect.Descriptor instead.
 func (*StationStatus) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *StationStatus) GetLine() string {
@@ -940,7 +1005,7 @@ type Storage struct {
 
 func (x *Storage) Reset() {
 	*x = Storage{}
-	mi := &file_assay_v1_node_proto_msgTypes[9]
+	mi := &file_assay_v1_node_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1017,7 @@ func (x *Storage) String() string {
 func (*Storage) ProtoMessage() {}
 
 func (x *Storage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[9]
+	mi := &file_assay_v1_node_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1030,7 @@ func (x *Storage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Storage.ProtoReflect.Descriptor instead.
 func (*Storage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Storage) GetDirectory() string {
@@ -1096,7 +1161,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfb\x03\n" +
 	"\x0fStationCapacity\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12-\n" +
@@ -1114,7 +1179,11 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x04load\x18\v \x01(\x01R\x04load\x12\x14\n" +
 	"\x05nodes\x18\f \x01(\rR\x05nodes\x12\x1d\n" +
 	"\n" +
-	"depends_on\x18\r \x03(\tR\tdependsOn\"\xf3\x01\n" +
+	"depends_on\x18\r \x03(\tR\tdependsOn\x12<\n" +
+	"\x0elimiting_links\x18\x14 \x03(\v2\x15.assay.v1.NetworkLinkR\rlimitingLinks\"Q\n" +
+	"\vNetworkLink\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12.\n" +
+	"\x13megabits_per_second\x18\x02 \x01(\x01R\x11megabitsPerSecond\"\xf3\x01\n" +
 	"\x06Memory\x12%\n" +
 	"\x0eresident_bytes\x18\x01 \x01(\x04R\rresidentBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
@@ -1181,7 +1250,7 @@ func file_assay_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_assay_v1_node_proto_goTypes = []any{
 	(CapacityState)(0),          // 0: assay.v1.CapacityState
 	(*ListNodesRequest)(nil),    // 1: assay.v1.ListNodesRequest
@@ -1190,57 +1259,59 @@ var file_assay_v1_node_proto_goTypes = []any{
 	(*GetStatusRequest)(nil),    // 4: assay.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),   // 5: assay.v1.GetStatusResponse
 	(*StationCapacity)(nil),     // 6: assay.v1.StationCapacity
-	(*Memory)(nil),              // 7: assay.v1.Memory
-	(*MemoryCost)(nil),          // 8: assay.v1.MemoryCost
-	(*StationStatus)(nil),       // 9: assay.v1.StationStatus
-	(*Storage)(nil),             // 10: assay.v1.Storage
-	nil,                         // 11: assay.v1.GetStatusResponse.FramesEntry
-	nil,                         // 12: assay.v1.GetStatusResponse.JudgedByEntry
-	nil,                         // 13: assay.v1.GetStatusResponse.LibrariesEntry
-	nil,                         // 14: assay.v1.Memory.LoadedEntry
-	nil,                         // 15: assay.v1.Storage.ImagesEntry
-	(*Problem)(nil),             // 16: assay.v1.Problem
-	(*Member)(nil),              // 17: assay.v1.Member
-	(*durationpb.Duration)(nil), // 18: google.protobuf.Duration
-	(*Alarm)(nil),               // 19: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 20: assay.v1.WaitingBoard
-	(*StationHolder)(nil),       // 21: assay.v1.StationHolder
-	(*Device)(nil),              // 22: assay.v1.Device
+	(*NetworkLink)(nil),         // 7: assay.v1.NetworkLink
+	(*Memory)(nil),              // 8: assay.v1.Memory
+	(*MemoryCost)(nil),          // 9: assay.v1.MemoryCost
+	(*StationStatus)(nil),       // 10: assay.v1.StationStatus
+	(*Storage)(nil),             // 11: assay.v1.Storage
+	nil,                         // 12: assay.v1.GetStatusResponse.FramesEntry
+	nil,                         // 13: assay.v1.GetStatusResponse.JudgedByEntry
+	nil,                         // 14: assay.v1.GetStatusResponse.LibrariesEntry
+	nil,                         // 15: assay.v1.Memory.LoadedEntry
+	nil,                         // 16: assay.v1.Storage.ImagesEntry
+	(*Problem)(nil),             // 17: assay.v1.Problem
+	(*Member)(nil),              // 18: assay.v1.Member
+	(*durationpb.Duration)(nil), // 19: google.protobuf.Duration
+	(*Alarm)(nil),               // 20: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 21: assay.v1.WaitingBoard
+	(*StationHolder)(nil),       // 22: assay.v1.StationHolder
+	(*Device)(nil),              // 23: assay.v1.Device
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	3,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
-	16, // 1: assay.v1.ListNodesResponse.coded_warnings:type_name -> assay.v1.Problem
-	17, // 2: assay.v1.NodeReport.member:type_name -> assay.v1.Member
+	17, // 1: assay.v1.ListNodesResponse.coded_warnings:type_name -> assay.v1.Problem
+	18, // 2: assay.v1.NodeReport.member:type_name -> assay.v1.Member
 	5,  // 3: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
-	18, // 4: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	16, // 5: assay.v1.GetStatusResponse.coded_warnings:type_name -> assay.v1.Problem
-	10, // 6: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	11, // 7: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	12, // 8: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
-	19, // 9: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	20, // 10: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	13, // 11: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	16, // 12: assay.v1.GetStatusResponse.coded_reasons:type_name -> assay.v1.Problem
-	9,  // 13: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	21, // 14: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
-	22, // 15: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	7,  // 16: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
+	19, // 4: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	17, // 5: assay.v1.GetStatusResponse.coded_warnings:type_name -> assay.v1.Problem
+	11, // 6: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	12, // 7: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	13, // 8: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
+	20, // 9: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	21, // 10: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	14, // 11: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	17, // 12: assay.v1.GetStatusResponse.coded_reasons:type_name -> assay.v1.Problem
+	10, // 13: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	22, // 14: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	23, // 15: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	8,  // 16: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
 	6,  // 17: assay.v1.GetStatusResponse.capacity:type_name -> assay.v1.StationCapacity
 	0,  // 18: assay.v1.StationCapacity.state:type_name -> assay.v1.CapacityState
-	18, // 19: assay.v1.StationCapacity.budget:type_name -> google.protobuf.Duration
-	14, // 20: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
-	16, // 21: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
-	15, // 22: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	8,  // 23: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
-	4,  // 24: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1,  // 25: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
-	5,  // 26: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	2,  // 27: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
-	26, // [26:28] is the sub-list for method output_type
-	24, // [24:26] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	19, // 19: assay.v1.StationCapacity.budget:type_name -> google.protobuf.Duration
+	7,  // 20: assay.v1.StationCapacity.limiting_links:type_name -> assay.v1.NetworkLink
+	15, // 21: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
+	17, // 22: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
+	16, // 23: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	9,  // 24: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
+	4,  // 25: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1,  // 26: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	5,  // 27: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	2,  // 28: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	27, // [27:29] is the sub-list for method output_type
+	25, // [25:27] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -1254,14 +1325,14 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_members_proto_init()
 	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_node_proto_msgTypes[9].OneofWrappers = []any{}
+	file_assay_v1_node_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_node_proto_rawDesc), len(file_assay_v1_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

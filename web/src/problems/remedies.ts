@@ -42,6 +42,7 @@ const remedies: Partial<Record<Code, Place>> = {
   BACKUP_DAMAGED: 'backup',
   BACKUP_WITHOUT_ROOM: 'backup',
   KEY_EXPIRES: 'access',
+  RECIPES_WITHOUT_STANDBY: 'nodes',
   NODES_BEHIND: 'nodes',
   NODES_MAYBE_BEHIND: 'nodes',
   MODEL_NOT_FETCHED: 'models',

@@ -232,7 +232,7 @@ class SharedImage(_message.Message):
     def __init__(self, pool: _Optional[bytes] = ..., slot: _Optional[int] = ..., size: _Optional[int] = ...) -> None: ...
 
 class Job(_message.Message):
-    __slots__ = ("key", "recipe_digest", "model_digest", "time_left", "calibration", "local_time", "expiry")
+    __slots__ = ("key", "recipe_digest", "model_digest", "time_left", "calibration", "local_time", "expiry", "guest", "link_test")
     KEY_FIELD_NUMBER: _ClassVar[int]
     RECIPE_DIGEST_FIELD_NUMBER: _ClassVar[int]
     MODEL_DIGEST_FIELD_NUMBER: _ClassVar[int]
@@ -241,6 +241,8 @@ class Job(_message.Message):
     CALIBRATION_FIELD_NUMBER: _ClassVar[int]
     LOCAL_TIME_FIELD_NUMBER: _ClassVar[int]
     EXPIRY_FIELD_NUMBER: _ClassVar[int]
+    GUEST_FIELD_NUMBER: _ClassVar[int]
+    LINK_TEST_FIELD_NUMBER: _ClassVar[int]
     key: _types_pb2.FrameKey
     recipe_digest: str
     model_digest: str
@@ -248,7 +250,9 @@ class Job(_message.Message):
     calibration: int
     local_time: str
     expiry: str
-    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., **kwargs) -> None: ...
+    guest: bool
+    link_test: bool
+    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., guest: bool = ..., link_test: bool = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
     __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial")

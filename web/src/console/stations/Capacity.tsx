@@ -95,6 +95,11 @@ export function Capacity({ capacity }: Props) {
         ))}
       </dl>
       {dependsOn.length > 0 && <p>{text.dependsOn(dependsOn)}</p>}
+      {capacity.limitingLinks.map((link) => (
+        <p key={link.node}>
+          {text.limitingLink(link.node, count(Math.round(link.megabitsPerSecond)))}
+        </p>
+      ))}
       <Explanation>
         {text.basis(capacity.frames, capacity.lateFrames)} {most && text.meaning}
       </Explanation>

@@ -24,6 +24,8 @@ export const warnings = {
     'The clock may be wrong, so nothing is deleted for its age. Check the date. If the date is right, this warning ends within an hour.',
   MEMORY_OVER_LIMIT: (p: Params) =>
     `The products in use need more memory than the limit of ${p.limit}. Raise the limit, or end the job orders of idle stations.`,
+  RECIPES_WITHOUT_STANDBY: (p: Params) =>
+    `No second node has loaded ${p.names}. After a failover, these products must be loaded first, and no part passes meanwhile. Give another node more memory.`,
   DEVICE_NOT_READY: (p: Params) =>
     `The device ${p.device} is out of service, so inspections may be slower. Check the device and its driver.`,
   STATUS_INCOMPLETE:

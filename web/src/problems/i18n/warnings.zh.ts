@@ -22,6 +22,8 @@ export const warnings: typeof en = {
     '时钟可能不准，因此暂不删除过期数据。请检查日期。如果日期正确，此警告将在一小时内消失。',
   MEMORY_OVER_LIMIT: (p) =>
     `使用中的产品所需内存超过 ${p.limit} 的上限。请提高上限，或结束空闲工位的作业。`,
+  RECIPES_WITHOUT_STANDBY: (p) =>
+    `没有第二个节点加载 ${p.names}。故障切换后须先加载这些产品，在此期间工件均无法通过。请为另一个节点增加内存。`,
   DEVICE_NOT_READY: (p) => `设备 ${p.device} 不可用，检测可能变慢。请检查该设备及其驱动程序。`,
   STATUS_INCOMPLETE: '节点未能读取全部状态，此处的警告可能不完整。请检查数据库。',
   WARNINGS_HIDDEN: (p) => `另有 ${p.count} 条警告，只有可访问所有产线的用户才能查看。`,

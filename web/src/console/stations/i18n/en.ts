@@ -33,6 +33,8 @@ export const en = {
     mostOn: (node: string) => `Possible on ${node}`,
     dependsOn: (nodes: string[]) =>
       `The camera’s computer alone is too slow, so this station depends on ${nodes.join(', ')}.`,
+    limitingLink: (node: string, rate: string) =>
+      `The network connection to ${node} carries about ${rate} Mbit/s, which limits this station.`,
     budgetUsed: 'Time budget used',
     load: 'Load of all stations',
     about: (most: string) => `about ${most}`,

@@ -30,6 +30,8 @@ export const zh: typeof en = {
     most: (nodes) => (nodes > 1 ? `${nodes} 台计算机可达` : '本机可达'),
     mostOn: (node) => `${node} 可达`,
     dependsOn: (nodes) => `仅靠相机所连的计算机速度不够，此工位依赖 ${nodes.join('、')}。`,
+    limitingLink: (node, rate) =>
+      `到 ${node} 的网络连接速率约为 ${rate} Mbit/s，限制了此工位的速度。`,
     budgetUsed: '时限占用',
     load: '所有工位的负载',
     about: (most) => `约 ${most}`,
