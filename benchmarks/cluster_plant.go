@@ -23,6 +23,10 @@ type plantConfig struct {
 	delays    []time.Duration // each node's simulated inference time per sample
 	postgres  []string        // PostgreSQL settings, as key=value
 	lastIsFar bool            // lastIsFar adds a delay of farRoundTrip between the last node and the database.
+	// lastSettings are further settings of the last node, as key=value.
+	lastSettings []string
+	// writeProduct, if it is set, fills the folders of recipes and models in place of the recipe clusterModel.
+	writeProduct func(recipes, models string) error
 }
 
 // plant is a PostgreSQL server and the nodes that share it.
@@ -96,7 +100,12 @@ func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err er
 
 func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, models string) error {
 	recipes := filepath.Join(dir, "recipes")
-	if err := writeClusterRecipe(recipes); err != nil {
+	if c.writeProduct == nil {
+		c.writeProduct = func(recipes, _ string) error { return writeClusterRecipe(recipes) }
+	} else {
+		models = filepath.Join(dir, "models")
+	}
+	if err := c.writeProduct(recipes, models); err != nil {
 		return err
 	}
 	join := ""
@@ -129,6 +138,9 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, mod
 				"record.url=" + url,
 				"record.password_file=" + p.database.PasswordFile(),
 			},
+		}
+		if i == len(c.delays)-1 {
+			node.overrides = append(node.overrides, c.lastSettings...)
 		}
 		if err := os.MkdirAll(node.dir, 0o750); err != nil {
 			return err

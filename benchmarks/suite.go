@@ -114,6 +114,7 @@ const (
 	idUnequalNodes      = "unequal-nodes"
 	idFastNode          = "fast-node"
 	idSlowNode          = "slow-node"
+	idSlowLink          = "slow-link"
 	idIdleStatements    = "idle-statements"
 	idOpenReader        = "open-reader"
 	idFarNode           = "far-node"
@@ -145,6 +146,7 @@ func benchmarks() []benchmark {
 		{id: idUnequalNodes, run: unequalNodes, cluster: true},
 		{id: idFastNode, run: fastNode, cluster: true},
 		{id: idSlowNode, run: slowNode, cluster: true},
+		{id: idSlowLink, run: slowLink, cluster: true},
 		{id: idIdleStatements, run: idleStatements, cluster: true},
 		{id: idOpenReader, run: openReader, cluster: true},
 		{id: idFarNode, run: farNode, cluster: true},

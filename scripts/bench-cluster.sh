@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 pairs=5 unit=4s
 [ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s; }
-all=cluster-scaling,forwarding-latency,unequal-nodes,fast-node,slow-node,idle-statements,open-reader,far-node
+all=cluster-scaling,forwarding-latency,unequal-nodes,fast-node,slow-node,slow-link,idle-statements,open-reader,far-node
 
 CASES=${CASES:-$all} BENCH_QUICK='' BENCH_PAIRS=${BENCH_PAIRS:-$pairs} BENCH_UNIT=${BENCH_UNIT:-$unit} \
 	BENCH_MOSEC=none BENCH_NAME=${BENCH_NAME:-cluster} exec scripts/bench.sh

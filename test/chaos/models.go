@@ -30,11 +30,8 @@ const pushedProduct = "pushed"
 func modelPushed(p *plant) {
 	p.ledger.timeStations(everyStation)
 	p.c.Kill()
-	digest := p.b.pushAndActivate(pushedProduct, "1")
+	digest := p.b.pushProduct()
 	p.b.pushAndActivate("tiny", "2")
-	const recipe = `{"by": "chaos", "reason": "a new product", ` +
-		`"yaml": "{name: %s, model: %[1]s, budget: 5s, fallback: REVIEW, classes: {'*': {reject_at: 0.5}}}"}`
-	p.b.mustPost("/v1/recipes", fmt.Sprintf(recipe, pushedProduct))
 
 	cfg := camera.DefaultStream()
 	cfg.Line = lineName
@@ -60,6 +57,15 @@ func modelPushed(p *plant) {
 	p.must(stream.Close(p.ctx))
 	p.b.Launch()
 	p.expectYes(3)
+}
+
+// pushProduct uploads the model and the recipe of pushedProduct, and returns the model's digest.
+func (n *node) pushProduct() string {
+	digest := n.pushAndActivate(pushedProduct, "1")
+	const recipe = `{"by": "chaos", "reason": "a new product", ` +
+		`"yaml": "{name: %s, model: %[1]s, budget: 5s, fallback: REVIEW, classes: {'*': {reject_at: 0.5}}}"}`
+	n.mustPost("/v1/recipes", fmt.Sprintf(recipe, pushedProduct))
+	return digest
 }
 
 // expectProduct sends one defective and one good part. It checks that the model with the given digest gives them FAIL

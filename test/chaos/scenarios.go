@@ -75,6 +75,7 @@ var scenarios = []scenario{
 		run:     logoutSurvivesRestore,
 	},
 	{name: "model-pushed", run: modelPushed},
+	{name: "cold-failover", prepare: littleMemory, run: coldFailover},
 	{name: "replay-kill", prepare: slowFaintLine, run: replayKilled},
 	{name: "replay-restart", prepare: slowFaintLine, run: replayRestarted},
 
