@@ -15,6 +15,7 @@ const (
 	CauseTooBright      ProblemCode = "TOO_BRIGHT"      // value, limit
 	CauseLowContrast    ProblemCode = "LOW_CONTRAST"    // value, limit
 	CauseBlurred        ProblemCode = "BLURRED"         // value, limit
+	CauseNoisy          ProblemCode = "NOISY"           // value, limit
 	CauseShifted        ProblemCode = "SHIFTED"         // value, limit, both in pixels
 	CauseUnknownView    ProblemCode = "UNKNOWN_VIEW"    // view
 	CauseNotLocated     ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame

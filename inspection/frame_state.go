@@ -115,6 +115,7 @@ var imageFaults = []string{
 	string(CauseTooBright),
 	string(CauseLowContrast),
 	string(CauseBlurred),
+	string(CauseNoisy),
 	string(CauseShifted),
 	string(CauseBlankImage),
 	string(ReasonRepeatedImage),

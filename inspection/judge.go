@@ -45,6 +45,7 @@ import (
 //	an object is outside its ranges, or has two classes  REVIEW        DEFECT
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
+//	doubtful boxes decide whether a count is wrong       REVIEW        DEFECT
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class
 //	a Classifier's class may not pass in its region          FAIL          DEFECT
 //	a Classifier's answer is unsure                          REVIEW, FAIL  DEFECT
@@ -110,6 +111,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 		c.evaluateCandidates(o)
 		c.checkMaxCounts(c.called)
 		c.completeOutput(o)
+		c.recordWholeImageCounts()
 	}
 	c.checkMaxDefects()
 	ruling := c.ruling()
@@ -194,6 +196,10 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 	}
 	c.checkMinimum(CauseLowContrast, "contrast", f.Contrast, l.MinContrast)
 	c.checkMinimum(CauseBlurred, "sharpness", f.Sharpness, l.MinSharpness)
+	if l.MaxSharpness != nil && !(f.Sharpness <= *l.MaxSharpness) {
+		c.refuseFor(ReasonImageLimits,
+			beyondLimit(CauseNoisy, "sharpness %.2f is above max_sharpness %g", f.Sharpness, *l.MaxSharpness))
+	}
 }
 
 func (c *evaluation) checkMinimum(code ProblemCode, name string, value float64, limit *float64) {

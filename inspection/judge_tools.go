@@ -275,13 +275,10 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 // checkExpected reports a defect for each class with too few or too many objects. It must run after suppressOverlaps,
 // so that one object is not counted in two classes.
 func (c *evaluation) checkExpected(o Observation) {
-	var classes []string
-	for class, rule := range c.tool.Classes {
-		if rule.Expect != nil && c.geometryValid {
-			classes = append(classes, class)
-		}
+	if !c.geometryValid {
+		return
 	}
-	slices.Sort(classes)
+	classes := c.tool.countedClasses()
 	objects := c.expectedObjects(o, classes)
 	for _, class := range classes {
 		rule := c.tool.Classes[class]
@@ -289,17 +286,10 @@ func (c *evaluation) checkExpected(o Observation) {
 		if o.AnomalyLabels != nil && !slices.Contains(o.AnomalyLabels, class) {
 			found = c.countGoodAppearance(o, rule)
 		}
-		if rule.Expect.Min <= found && found <= rule.Expect.Max {
-			continue
+		if c.tool.Detector != "" {
+			c.values = append(c.values, countValue(class, found, *rule.Expect))
 		}
-		d := c.regionDefect(ClassSurplus)
-		if found < rule.Expect.Min {
-			d.Class = ClassMissing
-		}
-		d.Code = rule.Code
-		d.Severity = rule.Severity
-		d.Count = &WrongCount{Class: class, Found: found, Expected: *rule.Expect}
-		c.call(d, fmt.Sprintf("%d of class %s found, %v expected", found, class, rule.Expect))
+		c.judgeCount(class, rule, found, found+c.countDoubtful(objects, class, rule))
 	}
 }
 
@@ -429,7 +419,7 @@ func (c *evaluation) checkTruncation(truncationScore float64) {
 		rule := c.tool.Classes[class]
 		from, matters := rule.ReviewAt, !rule.Ignore
 		if rule.Expect != nil {
-			from, matters = rule.PresentAt, rule.Expect.Max != NoMaximum
+			from, matters = cmp.Or(rule.DoubtfulAt, rule.PresentAt), rule.Expect.Max != NoMaximum
 		}
 		if matters && reaches(truncationScore, from) {
 			c.refuse(ReasonModelOutput,

@@ -63,6 +63,7 @@ func (l ImageLimits) YAML() string {
 	bound("max_mean", l.MaxMean, "brighter: overexposed")
 	bound("min_contrast", l.MinContrast, "flatter: no part, or a covered lens")
 	bound("min_sharpness", l.MinSharpness, "less: out of focus")
+	bound("max_sharpness", l.MaxSharpness, "more: the image is noise")
 	if l.RefuseRepeated {
 		line("  refuse_repeated: true", "the same image again: the camera is frozen")
 	}

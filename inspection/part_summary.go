@@ -183,9 +183,10 @@ func (r *Recipe) ReadsIdentity() bool {
 // HasValues reports whether any of the recipe's tools can produce measurements.
 func (r *Recipe) HasValues() bool {
 	for _, t := range r.Tools {
-		if len(t.Classes) == 0 {
+		if len(t.Classes) == 0 || t.NumberNames() != nil {
 			return true
 		}
 	}
-	return r.Classifier != nil || slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Each != nil })
+	return r.Tool("").NumberNames() != nil ||
+		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Each != nil })
 }

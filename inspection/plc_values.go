@@ -19,6 +19,9 @@ func (t Tool) NumberNames() []string {
 	if t.Classifier != nil {
 		return t.Classifier.NumberNames()
 	}
+	if t.Detector != "" {
+		return t.countNames()
+	}
 	if checker, measures := t.Checker.(Measurer); measures {
 		return checker.NumberNames()
 	}

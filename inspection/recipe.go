@@ -25,6 +25,8 @@ type Recipe struct {
 	Tiling    Tiling
 	// Classifier is set instead of Classes if Model is a taught classifier.
 	Classifier *ClassifierRules
+	// Detector is set if Model is a taught detector.
+	Detector DetectorUse
 
 	// CameraSettings contains settings such as exposure for each view. The key "*" covers all other views. Use
 	// SettingsFor to look up a view.
@@ -227,7 +229,9 @@ type ImageLimits struct {
 	// MinContrast is the lowest allowed standard deviation of the grey values, from 0 to 255.
 	MinContrast *float64
 	// MinSharpness is the lowest allowed sharpness, measured as the variance of the grey image's Laplacian.
-	MinSharpness   *float64
+	MinSharpness *float64
+	// MaxSharpness refuses an image of noise, which is far sharper than any image of a part.
+	MaxSharpness   *float64
 	RefuseRepeated bool // refuse an image identical to the same camera's previous frame
 }
 
@@ -289,6 +293,9 @@ type ClassRule struct {
 	// defects, so setting Expect implies Ignore.
 	Expect    *Count
 	PresentAt float64 // PresentAt is the minimum score at which an object counts towards Expect.
+	// DoubtfulAt is the minimum score of a box that may be an object. A count gives REVIEW if such boxes would change its
+	// verdict. The value 0 means that no box is doubtful.
+	DoubtfulAt float64
 }
 
 // KeepPolicy says which images of PASS frames are kept. Images of all other frames are always kept.

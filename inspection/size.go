@@ -75,7 +75,8 @@ var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 // SizeHint tells the user what to write in the recipe's YAML to state the given image sizes. The map is keyed by view.
 func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
-	anyQuality := l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil
+	anyQuality := l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil &&
+		l.MaxSharpness == nil
 	if l.Size == nil && anyQuality && !l.RefuseRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
 	}

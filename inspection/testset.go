@@ -80,6 +80,8 @@ type TestItem struct {
 	// Proposed has the classes that operators have given in review. No model learns them, and no test counts them,
 	// until an engineer has copied them to Classes.
 	Proposed []ClassLabel
+	// PartLabels has the box of every part in the image, for a detector. It is nil until a person has confirmed them.
+	PartLabels *PartLabels
 
 	Use ImageUse
 	// Serial identifies the physical part, and may be empty. Unlike Frame.Serial, it may have been read from the image.

@@ -33,6 +33,8 @@ type Tool struct {
 	Model ModelSelector // the model that runs on each crop, if any
 	// Classifier is set instead of Classes if the model is a taught classifier.
 	Classifier *ClassifierRules
+	// Detector is set if the model is a taught detector.
+	Detector DetectorUse
 	// Classes contains the rules that decide which of the model's detections are defects, as in Recipe.Classes.
 	Classes  map[string]ClassRule
 	Identity IdentityRule // Identity says how to use a serial or lot that the tool reads from the image.
@@ -220,7 +222,7 @@ func (r *Recipe) ModelTools() []string {
 // Tool returns a tool by its name. The name "" stands for the recipe's own model and classes.
 func (r *Recipe) Tool(name string) Tool {
 	if name == "" {
-		return Tool{Model: r.Model, Classes: r.Classes, Classifier: r.Classifier}
+		return Tool{Model: r.Model, Classes: r.Classes, Classifier: r.Classifier, Detector: r.Detector}
 	}
 	return r.Tools[name]
 }
@@ -270,6 +272,7 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	one.Model = r.Tools[name].Model
 	one.Classes = r.Tools[name].Classes
 	one.Classifier = r.Tools[name].Classifier
+	one.Detector = r.Tools[name].Detector
 	one.Tools = nil
 	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
 		return g.Tool != "" && g.Tool != name

@@ -94,7 +94,8 @@ type HeldOut struct {
 
 // TrainingImage is one image of a Training, at the size of the model's input.
 type TrainingImage struct {
-	// The image file, which is a PNG with the size of the model's input. Values: path. Required.
+	// The image file, which is a PNG with the size of the model's input. A detector keeps a smaller copy.
+	// Values: path. Required.
 	File string `yaml:"file"`
 	// The recorded frame from which the image was taken. Values: result id.
 	Result inspection.ResultID `yaml:"result,omitempty"`
@@ -127,6 +128,8 @@ type TrainingImage struct {
 	Added bool `yaml:"added,omitempty"`
 	// The image's score in cross-validation. Values: 0 to 1. Default: unknown.
 	HeldOutScore float64 `yaml:"held_out_score,omitempty"`
+	// For a detector of parts, a hash of the boxes with which the image was taught. It shows whether they have changed.
+	PartLabels string `yaml:"part_labels,omitempty"`
 }
 
 // Defective reports whether the image shows a bad part.
@@ -264,4 +267,12 @@ func (m *Model) Contents() (map[string][]byte, error) {
 		}
 	}
 	return out, nil
+}
+
+// IsTaughtDetector reports whether the model is a detector that Assay has taught.
+func (m Manifest) IsTaughtDetector() bool { return m.Task == TaskDetect && len(m.Training.Images) > 0 }
+
+// DetectsParts reports whether the model is a taught detector of parts, which has learned no image as good or bad.
+func (m Manifest) DetectsParts() bool {
+	return m.IsTaughtDetector() && m.Training.Images[0].PartLabels != ""
 }

@@ -11215,6 +11215,10 @@ components:
           type: number
           description: The minimum score for an object to count towards `expect`.
           format: double
+        doubtfulAt:
+          type: number
+          description: The minimum score of a box that may be an object, or 0. A count gives REVIEW if such boxes would change its verdict.
+          format: double
       description: Thresholds and severity for one class of a model.
       required:
         - ignore
@@ -11228,6 +11232,7 @@ components:
         - labels
         - expect
         - presentAt
+        - doubtfulAt
     ClassScores:
       type: object
       properties:
@@ -12103,6 +12108,59 @@ components:
         - lastError
         - refused
         - latestRefused
+    DetectorReport:
+      type: object
+      properties:
+        classes:
+          type: object
+          additionalProperties:
+            type: integer
+            format: int32
+          description: The classes, with the number of boxes from which each was learned.
+        images:
+          type: integer
+          description: The number of images that the detector has learned.
+          format: int32
+        heldOut:
+          type: array
+          items:
+            $ref: '#/components/schemas/HeldOutImage'
+          description: The held-out images. The list is empty if too few images have objects, and nothing is tested then.
+        confused:
+          type: array
+          items:
+            $ref: '#/components/schemas/ClassPair'
+          description: The pairs of classes that were often taken for each other. A classifier on each object tells them apart better.
+        sameSize:
+          type: boolean
+          description: True if all boxes have one size. The detector then gives that size to every object, and cannot tell sizes.
+        objectPx:
+          type: number
+          description: The side of the median object, in px of the model's input.
+          format: double
+        tooSmall:
+          type: boolean
+          description: True if the objects are too small for the image, so that many may be missed.
+        tooSlow:
+          type: boolean
+          description: True if the model needs more than half of the cycle time on one core.
+        newCounts:
+          type: object
+          additionalProperties:
+            type: integer
+            format: int32
+          description: The counts that teaching has written into the recipe, by class. They are those of most of the images.
+      description: What teaching has found out about a detector. Some images are held out once, and are searched by a detector that has learned only the others. The stored version has learned all images.
+      required:
+        - classes
+        - images
+        - heldOut
+        - confused
+        - sameSize
+        - objectPx
+        - tooSmall
+        - tooSlow
+        - newCounts
     Device:
       type: object
       properties:
@@ -13516,6 +13574,38 @@ components:
         - area
         - low
         - high
+    HeldOutImage:
+      type: object
+      properties:
+        item:
+          type: string
+          description: The id of the image in the collection.
+        objects:
+          type: integer
+          description: The number of labelled objects.
+          format: int32
+        missed:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartBox'
+          description: The labelled objects that no found box overlaps by 0.3. All boxes are in px of the image.
+        extra:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartBox'
+          description: The found boxes that overlap no labelled object. Such a box may show an object whose label was forgotten.
+        wrongClass:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartBox'
+          description: The labelled objects that were found with another class. Each has the class that the detector gave.
+      description: The result of one held-out image, or of one region of that image.
+      required:
+        - item
+        - objects
+        - missed
+        - extra
+        - wrongClass
     HeldOutParts:
       type: object
       properties:
@@ -15991,6 +16081,21 @@ components:
         - carrier
         - master
         - details
+    PartBox:
+      type: object
+      properties:
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The box, in pixels of the image.
+          nullable: true
+        class:
+          type: string
+          description: The name of the part's class.
+      description: The box around one part.
+      required:
+        - box
+        - class
     PartCause:
       type: object
       properties:
@@ -16241,6 +16346,17 @@ components:
         - readSerial
         - values
         - plcValues
+    PartLabels:
+      type: object
+      properties:
+        boxes:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartBox'
+          description: Up to 512 boxes, of up to 20 classes. An empty list confirms that the image shows no part.
+      description: Says where all the parts of an image are, so a detector learns the rest of the image as background. These labels make the image neither good nor bad.
+      required:
+        - boxes
     PartRequest:
       type: object
       properties:
@@ -17009,6 +17125,9 @@ components:
           items:
             $ref: '#/components/schemas/SortClass'
           description: The classes of a recipe that sorts the whole image, in the recipe's order.
+        hasDetector:
+          type: boolean
+          description: True if one of the recipe's models is a taught detector.
       description: One recipe at its current revision.
       required:
         - ref
@@ -17034,6 +17153,7 @@ components:
         - ejectOnly
         - classifierClasses
         - sort
+        - hasDetector
     RecipeProblem:
       type: object
       properties:
@@ -19961,7 +20081,7 @@ components:
         report:
           allOf:
             - $ref: '#/components/schemas/TeachingReport'
-          description: Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
+          description: Absent after a dry run. For a classifier or a detector, it has only the grade, the size, the speed and `fallback`.
           nullable: true
         notes:
           type: array
@@ -19982,6 +20102,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/ClassReport'
           description: The cross-validation of a classifier.
+        detector:
+          allOf:
+            - $ref: '#/components/schemas/DetectorReport'
+          description: The test of a detector.
         hiddenShare:
           type: number
           description: The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
@@ -20373,6 +20497,10 @@ components:
           items:
             type: string
           description: The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has left its folder.
+        partLabels:
+          allOf:
+            - $ref: '#/components/schemas/PartLabels'
+          description: The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes.
       required:
         - id
         - kind
@@ -21019,6 +21147,13 @@ components:
           items:
             $ref: '#/components/schemas/ObjectClass'
           description: The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass. It never becomes good by itself, because it may show further objects. Do not combine this with `truth`.
+        partLabels:
+          allOf:
+            - $ref: '#/components/schemas/PartLabels'
+          description: Replaces the boxes of the parts, for a request that names one item.
+        clearPartLabels:
+          type: boolean
+          description: Removes the boxes of the parts, so that no detector of parts learns the images.
     UpdateTestItemsResponse:
       type: object
       properties:

@@ -32,6 +32,9 @@ func (d *recipeParser) each(entry object, g *inspection.Region) {
 	}
 	if tool, known := d.recipe.Tools[g.Tool]; known && tool.Model.Name == "" {
 		d.fail(entry.at("tool"), entry.name("tool"), "name a tool with a model", "a %s cannot check objects", tool.Kind)
+	} else if tool.Detector != "" {
+		d.fail(entry.at("tool"), entry.name("tool"), "name a surface model or a classifier",
+			"a taught detector cannot check objects")
 	}
 	o := d.object(entry.at("each"), entry.name("each"), keysOf[eachKeys]()...)
 	o.require("max", "write the largest number of objects that an image can show")

@@ -159,7 +159,11 @@ func (d *recipeParser) image() {
 		top float64
 		to  **float64
 	}{
-		{"min_mean", 255, &l.MinMean}, {"max_mean", 255, &l.MaxMean}, {"min_contrast", 255, &l.MinContrast}, {"min_sharpness", 1e9, &l.MinSharpness},
+		{"min_mean", 255, &l.MinMean},
+		{"max_mean", 255, &l.MaxMean},
+		{"min_contrast", 255, &l.MinContrast},
+		{"min_sharpness", 1e9, &l.MinSharpness},
+		{"max_sharpness", 1e9, &l.MaxSharpness},
 	} {
 		if o.has(f.key) {
 			x := o.number(f.key, 0, f.top, 0)

@@ -36,7 +36,7 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 	}
 	var measuring []string
 	regions := d.recipe.Regions
-	if d.recipe.Classifier != nil {
+	if d.recipe.Classifier != nil || d.recipe.Detector != "" {
 		regions = []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	for _, g := range regions {

@@ -63,6 +63,10 @@ type Schema struct {
 	// With `sort`, the verdict if two classes are close, or if the image is unlike the examples of its class. Values:
 	// `REVIEW`, `FAIL`. Default: `REVIEW`.
 	Unsure string `yaml:"unsure"`
+	// Says that the model is a [taught detector](../how-to/detect.md), and what its boxes are for. Each class with
+	// `expect` is recorded as the value `objects_CLASS`, under a region named `image`. Values: `count`, `defects`.
+	// Default: teaching gives a surface model.
+	Detector string `yaml:"detector"`
 	// Named tools, used instead of `model` and `classes`. The keys of a tool depend on its kind. At most 256 regions
 	// may have a tool. Default: one tool on the whole image.
 	Tools map[string]toolKeys `yaml:"tools"`
@@ -214,6 +218,9 @@ type imageKeys struct {
 	MinContrast float64 `yaml:"min_contrast"`
 	// Minimum variance of the Laplacian of the grey image. Values: grey values squared. Default: no limit.
 	MinSharpness float64 `yaml:"min_sharpness"`
+	// Maximum variance of the Laplacian. It refuses an image of noise, in which a detector would find nothing. Values:
+	// grey values squared. Default: no limit.
+	MaxSharpness float64 `yaml:"max_sharpness"`
 	// Refuse an image that is identical to the previous image from the same camera. The comparison ignores metadata.
 	RefuseRepeated bool `yaml:"refuse_repeated"`
 	// The limits that the recipe editor proposed from good images. The editor may change a limit again while it still has
@@ -362,6 +369,9 @@ type classKeys struct {
 	Expect countKeys `yaml:"expect"`
 	// The lowest score at which a detected object counts towards `expect`. Values: score, 0 to 1. Default: 0.5.
 	PresentAt float64 `yaml:"present_at"`
+	// The lowest score at which a box may be an object. If the boxes from this score up to `present_at` would change the
+	// verdict of `expect`, the verdict is REVIEW. Values: score, `report_at` to `present_at`. Default: no box is doubtful.
+	DoubtfulAt float64 `yaml:"doubtful_at"`
 }
 
 type countKeys struct {

@@ -21,9 +21,13 @@ func (d *recipeParser) tools() {
 		d.recipe.Model = d.model(d.root)
 		d.recipe.Classes, d.recipe.Classifier = d.rules(d.root)
 		d.checkWholeImageClassifier()
+		if d.recipe.Detector = d.detector(d.root); d.recipe.Detector == inspection.DetectorFinder {
+			d.fail(d.root.at("detector"), "detector", "move model, detector and classes into a tool",
+				"only a region can hand objects on")
+		}
 		return
 	}
-	for _, key := range []string{"model", "classes", "sort", "unsure"} {
+	for _, key := range []string{"model", "classes", "sort", "unsure", "detector"} {
 		if d.root.has(key) {
 			d.fail(d.root.at(key), key, "move it into a tool", "the recipe has tools as well")
 		}
@@ -198,8 +202,10 @@ func (d *recipeParser) toolNames() (names []string) {
 // expect parses the "expect" and "present_at" keys of a class, and reports whether "expect" is present.
 func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) bool {
 	if !o.has("expect") {
-		if o.has("present_at") {
-			d.fail(o.at("present_at"), o.name("present_at"), "add expect, or remove it", "nothing is counted")
+		for _, key := range []string{"present_at", "doubtful_at"} {
+			if o.has(key) {
+				d.fail(o.at(key), o.name(key), "add expect, or remove it", "nothing is counted")
+			}
 		}
 		return false
 	}
@@ -217,6 +223,11 @@ func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) b
 	if c.PresentAt < d.recipe.ReportAt {
 		d.fail(o.at("present_at"), o.name("present_at"), "raise it, or set report_at lower",
 			"%g is below report_at %g, under which nothing is kept", c.PresentAt, d.recipe.ReportAt)
+	}
+	c.DoubtfulAt = o.number("doubtful_at", 0, 1, 0)
+	if o.has("doubtful_at") && (c.DoubtfulAt < d.recipe.ReportAt || c.DoubtfulAt > c.PresentAt) {
+		d.fail(o.at("doubtful_at"), o.name("doubtful_at"), "write a score between the two",
+			"%g is not between report_at %g and present_at %g", c.DoubtfulAt, d.recipe.ReportAt, c.PresentAt)
 	}
 	return true
 }

@@ -45,6 +45,7 @@ func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 		Changes:     proto.MapSlice(p.Changes, FromRuleChange),
 		RejectNotes: proto.MapSlice(p.RejectNotes, proto.FromProblem),
 		Classes:     p.Classes,
+		Detector:    p.Detector,
 		HiddenShare: p.Hidden,
 		Comparison:  p.Comparison,
 		Outliers:    p.Outliers,

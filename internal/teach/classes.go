@@ -252,14 +252,17 @@ func (k classifier) train(
 	return out, trained, nil
 }
 
+func toClassPair(pair [2]string) *assayv1.ClassPair {
+	return &assayv1.ClassPair{First: pair[0], Second: pair[1]}
+}
+
 func classReport(t worker.TrainTask, sorted worker.Sorted, items []inspection.TestItem) *assayv1.ClassReport {
 	report := &assayv1.ClassReport{}
 	for _, class := range t.Classes {
 		report.Classes = append(report.Classes, class.Name)
 	}
-	toPair := func(pair [2]string) *assayv1.ClassPair { return &assayv1.ClassPair{First: pair[0], Second: pair[1]} }
-	report.Confused = proto.MapSlice(sorted.Confused, toPair)
-	report.BackgroundDiffers = proto.MapSlice(sorted.BackgroundDiffers, toPair)
+	report.Confused = proto.MapSlice(sorted.Confused, toClassPair)
+	report.BackgroundDiffers = proto.MapSlice(sorted.BackgroundDiffers, toClassPair)
 	report.Parts = proto.MapSlice(sorted.Parts, func(n int) int32 { return int32(n) })
 	report.Unseen = unseenClasses(t, sorted)
 	for _, e := range t.New {

@@ -111,7 +111,7 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		for _, version := range slices.Sorted(maps.Keys(inUse)) {
 			// A version that was removed or is broken has no training images to check.
 			m, err := s.deps.Models.Get(name, version)
-			if err == nil && isTaughtSurface(m) {
+			if err == nil && learnsDefects(m) {
 				watched = append(watched, watchedVersion{product{m, recipes}, inUse[version]})
 			}
 		}

@@ -43,7 +43,7 @@ func newJobKey(req Request, settings any) (jobKey, error) {
 	}
 	content := []any{settings, req.Options}
 	for _, it := range req.items {
-		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes, it.Serial)
+		content = append(content, it.ID, it.Kind, it.Class, it.Boxes, it.Classes, it.PartLabels, it.Serial)
 	}
 	text, err := json.Marshal(content)
 	if err != nil {
@@ -57,7 +57,7 @@ func newJobKey(req Request, settings any) (jobKey, error) {
 func recipeSettings(r *inspection.Recipe, isNew bool, req Request) []any {
 	settings := []any{
 		isNew, r.Name, r.Reference, r.Regions, r.Image.Size, r.PxPerMM, r.ReviewShare, train.RunsPerPart(r),
-		classesOf(r, req.Name),
+		classesOf(r, req.Name), detectorUseOf(r, req.Name),
 	}
 	if slices.ContainsFunc(r.Regions, func(g inspection.Region) bool { return g.Each != nil }) {
 		settings = append(settings, r.Digest, req.Versions) // The finder's settings decide what is taught.

@@ -30,6 +30,9 @@ func kindOf(r *inspection.Recipe, model string) modelKind {
 	if classes := classesOf(r, model); classes != nil {
 		return classifier{classes}
 	}
+	if use := detectorUseOf(r, model); use != "" {
+		return detector{use}
+	}
 	return surface{}
 }
 

@@ -141,7 +141,7 @@ func (s *Service) Mislabelled(ctx context.Context, e draft.Effect) ([]inspection
 	}
 	for _, ref := range e.Draft.Model.Members() {
 		m, err := s.deps.Models.Get(ref.Name, ref.Version)
-		if err != nil || !isTaughtSurface(m) || slices.Contains(e.Active.Model.Members(), ref) {
+		if err != nil || !learnsDefects(m) || slices.Contains(e.Active.Model.Members(), ref) {
 			continue // The release itself reports a model that is missing.
 		}
 		images := m.TrainingImages()

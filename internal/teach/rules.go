@@ -100,7 +100,7 @@ func (s *Service) staleThresholds() (warnings []inspection.Problem) {
 // newly taught out.Model, because each version has its own scale.
 func (s *Service) addThresholds(r *inspection.Recipe, out *Taught) error {
 	m, err := s.deps.Models.Get(out.Model.Name, out.Model.Version)
-	if err != nil || m.Manifest.Sorts() {
+	if err != nil || !isTaughtSurface(m) {
 		return err
 	}
 	p := product{model: m, recipes: map[string]*inspection.Recipe{r.Name: r}}

@@ -119,7 +119,14 @@ type product struct {
 
 func (p product) recipeNames() []string { return slices.Sorted(maps.Keys(p.recipes)) }
 
-func isTaughtSurface(m *models.Model) bool { return len(m.TrainingImages()) > 0 && !m.Manifest.Sorts() }
+func isTaughtSurface(m *models.Model) bool {
+	return len(m.TrainingImages()) > 0 && m.Manifest.Task == models.TaskAnomaly
+}
+
+// learnsDefects reports whether a model has learned its images as good or bad, so that a wrong label could hide a defect.
+func learnsDefects(m *models.Model) bool {
+	return isTaughtSurface(m) || m.Manifest.IsTaughtDetector() && !m.Manifest.DetectsParts()
+}
 
 // product returns the active version of the named model with its recipes. The result `ok` is false unless that is a
 // taught surface model which a recipe follows.

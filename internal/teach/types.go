@@ -46,6 +46,9 @@ type Taught struct {
 	Notes  []string                // remaining steps for the user
 	// Classes contains the cross-validation of a classifier, and is nil for a surface model.
 	Classes *assayv1.ClassReport
+	// Detector is nil and Detected is zero unless the model is a detector.
+	Detector *assayv1.DetectorReport
+	Detected DetectorFacts
 	// Limits has the range of brightness that admits all examples. It is set only for a classifier of whole images.
 	Limits inspection.ImageLimits
 	// Objects has the sizes that the recipe needs with the new version. It is zero unless the model checks objects.

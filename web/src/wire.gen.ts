@@ -4723,6 +4723,11 @@ export interface components {
              * @description The minimum score for an object to count towards `expect`.
              */
             presentAt: number;
+            /**
+             * Format: double
+             * @description The minimum score of a box that may be an object, or 0. A count gives REVIEW if such boxes would change its verdict.
+             */
+            doubtfulAt: number;
         };
         ClassScores: {
             class: string;
@@ -5189,6 +5194,37 @@ export interface components {
              */
             refused: number;
             latestRefused: components["schemas"]["RefusedPart"][];
+        };
+        /** @description What teaching has found out about a detector. Some images are held out once, and are searched by a detector that has learned only the others. The stored version has learned all images. */
+        DetectorReport: {
+            /** @description The classes, with the number of boxes from which each was learned. */
+            classes: {
+                [key: string]: number;
+            };
+            /**
+             * Format: int32
+             * @description The number of images that the detector has learned.
+             */
+            images: number;
+            /** @description The held-out images. The list is empty if too few images have objects, and nothing is tested then. */
+            heldOut: components["schemas"]["HeldOutImage"][];
+            /** @description The pairs of classes that were often taken for each other. A classifier on each object tells them apart better. */
+            confused: components["schemas"]["ClassPair"][];
+            /** @description True if all boxes have one size. The detector then gives that size to every object, and cannot tell sizes. */
+            sameSize: boolean;
+            /**
+             * Format: double
+             * @description The side of the median object, in px of the model's input.
+             */
+            objectPx: number;
+            /** @description True if the objects are too small for the image, so that many may be missed. */
+            tooSmall: boolean;
+            /** @description True if the model needs more than half of the cycle time on one core. */
+            tooSlow: boolean;
+            /** @description The counts that teaching has written into the recipe, by class. They are those of most of the images. */
+            newCounts: {
+                [key: string]: number;
+            };
         };
         /** @description A CPU or GPU on which a node can run models, through one ONNX Runtime execution provider. */
         Device: {
@@ -5941,6 +5977,22 @@ export interface components {
             low: number;
             /** Format: double */
             high: number;
+        };
+        /** @description The result of one held-out image, or of one region of that image. */
+        HeldOutImage: {
+            /** @description The id of the image in the collection. */
+            item: string;
+            /**
+             * Format: int32
+             * @description The number of labelled objects.
+             */
+            objects: number;
+            /** @description The labelled objects that no found box overlaps by 0.3. All boxes are in px of the image. */
+            missed: components["schemas"]["PartBox"][];
+            /** @description The found boxes that overlap no labelled object. Such a box may show an object whose label was forgotten. */
+            extra: components["schemas"]["PartBox"][];
+            /** @description The labelled objects that were found with another class. Each has the class that the detector gave. */
+            wrongClass: components["schemas"]["PartBox"][];
         };
         /** @description A model version's cross-validation results, at the threshold chosen during training. The counts are of physical parts, not images. */
         HeldOutParts: {
@@ -7257,6 +7309,13 @@ export interface components {
             /** @description The part's defects, codes and measurements. They are always included in webhook, MQTT and file deliveries. API calls include them only on request. */
             details: components["schemas"]["PartDetails"] | null;
         };
+        /** @description The box around one part. */
+        PartBox: {
+            /** @description The box, in pixels of the image. */
+            box: components["schemas"]["Box"] | null;
+            /** @description The name of the part's class. */
+            class: string;
+        };
         /** @description A frame that is not PASS. */
         PartCause: {
             /** @description The frame's result id. */
@@ -7413,6 +7472,11 @@ export interface components {
             values: components["schemas"]["PartValue"][];
             /** @description The values that the recipe lists in `plc_values`, in that order. There are at most eight. The list may be empty if the part was not inspected. */
             plcValues: components["schemas"]["PlcValue"][];
+        };
+        /** @description Says where all the parts of an image are, so a detector learns the rest of the image as background. These labels make the image neither good nor bad. */
+        PartLabels: {
+            /** @description Up to 512 boxes, of up to 20 classes. An empty list confirms that the image shows no part. */
+            boxes: components["schemas"]["PartBox"][];
         };
         /** @description A PLC's request to inspect one part. */
         PartRequest: {
@@ -7838,6 +7902,8 @@ export interface components {
             classifierClasses: string[];
             /** @description The classes of a recipe that sorts the whole image, in the recipe's order. */
             sort: components["schemas"]["SortClass"][];
+            /** @description True if one of the recipe's models is a taught detector. */
+            hasDetector: boolean;
         };
         /** @description An error that makes a recipe unusable. */
         RecipeProblem: {
@@ -9513,7 +9579,7 @@ export interface components {
             items: string[];
             /** @description The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have heatmaps, and the list is empty for a classifier. */
             images: components["schemas"]["ScreenedImage"][];
-            /** @description Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`. */
+            /** @description Absent after a dry run. For a classifier or a detector, it has only the grade, the size, the speed and `fallback`. */
             report: components["schemas"]["TeachingReport"] | null;
             /** @description What a person should know, such as the images that were left out. The notes that begin with "Warning:" come first. They put `classes.background_differs` and `classes.unseen` into English. */
             notes: string[];
@@ -9523,6 +9589,8 @@ export interface components {
             rejectNotes: components["schemas"]["Problem"][];
             /** @description The cross-validation of a classifier. */
             classes?: components["schemas"]["ClassReport"];
+            /** @description The test of a detector. */
+            detector?: components["schemas"]["DetectorReport"];
             /**
              * Format: double
              * @description The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
@@ -9763,6 +9831,8 @@ export interface components {
             proposedClasses: components["schemas"]["ClassLabel"][];
             /** @description The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has left its folder. */
             paths: string[];
+            /** @description The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes. */
+            partLabels?: components["schemas"]["PartLabels"];
         };
         /**
          * @description Why an image is in a test set.
@@ -10116,6 +10186,10 @@ export interface components {
             yaml?: string;
             /** @description The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass. It never becomes good by itself, because it may show further objects. Do not combine this with `truth`. */
             objectClasses?: components["schemas"]["ObjectClass"][];
+            /** @description Replaces the boxes of the parts, for a request that names one item. */
+            partLabels?: components["schemas"]["PartLabels"];
+            /** @description Removes the boxes of the parts, so that no detector of parts learns the images. */
+            clearPartLabels?: boolean;
         };
         UpdateTestItemsResponse: {
             /**
@@ -10509,6 +10583,7 @@ export type DefectChange = components['schemas']['DefectChange'];
 export type DefectCounts = components['schemas']['DefectCounts'];
 export type DefectSample = components['schemas']['DefectSample'];
 export type Delivery = components['schemas']['Delivery'];
+export type DetectorReport = components['schemas']['DetectorReport'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
 export type DiscardDraftRequest = components['schemas']['DiscardDraftRequest'];
@@ -10572,6 +10647,7 @@ export type Handshake = components['schemas']['Handshake'];
 export type HandshakeRequest = components['schemas']['HandshakeRequest'];
 export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
+export type HeldOutImage = components['schemas']['HeldOutImage'];
 export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
@@ -10678,12 +10754,14 @@ export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Optics = components['schemas']['Optics'];
 export type Part = components['schemas']['Part'];
+export type PartBox = components['schemas']['PartBox'];
 export type PartCause = components['schemas']['PartCause'];
 export type PartCode = components['schemas']['PartCode'];
 export type PartCounts = components['schemas']['PartCounts'];
 export type PartDefect = components['schemas']['PartDefect'];
 export type PartDetails = components['schemas']['PartDetails'];
 export type PartFindings = components['schemas']['PartFindings'];
+export type PartLabels = components['schemas']['PartLabels'];
 export type PartRequest = components['schemas']['PartRequest'];
 export type PartValue = components['schemas']['PartValue'];
 export type PartView = components['schemas']['PartView'];

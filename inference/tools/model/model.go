@@ -20,10 +20,14 @@ type toolKeys struct {
 	Sort []any `yaml:"sort"`
 	// With `sort`, the verdict for an unsure answer. Values: `REVIEW`, `FAIL`. Default: `REVIEW`.
 	Unsure string `yaml:"unsure"`
+	// Says that the model is a [taught detector](../how-to/detect.md), and what its boxes are for. Each class with
+	// `expect` is recorded as the value `objects_CLASS`. Values: `finder`, `count`, `defects`. Default: teaching gives a
+	// surface model.
+	Detector string `yaml:"detector"`
 }
 
 func parse(s recipe.Settings) inspection.Tool {
-	t := inspection.Tool{Checker: Checker{}, Model: s.Model()}
+	t := inspection.Tool{Checker: Checker{}, Model: s.Model(), Detector: s.Detector()}
 	t.Classes, t.Classifier = s.Rules()
 	return t
 }

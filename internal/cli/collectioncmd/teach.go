@@ -48,6 +48,9 @@ With --classes, give a folder that has 2 to 20 subfolders, each with about ten i
 If the classifier has several regions, put an image into CLASS/REGION/, or into CLASS/all/ if every
 region shows that class.
 
+With --detect, give a folder with a COCO file or YOLO's labels/, in which every part has a box. Two
+to ten images suffice. The new product counts the parts of each class. See docs/how-to/detect.md.
+
 'assay products export' downloads a released model. See docs/how-to/teach.md.
 
 ` + cli.ExitStatusHelp
@@ -72,6 +75,7 @@ type teaching struct {
 	cycleTime, wait                              time.Duration
 	recursive, classes, release, override        bool
 	ignoreColour, wholeCrop                      bool
+	detect, defects, finder                      bool
 	newProduct                                   *assayv1.NewProduct
 	labels                                       upload.Labels
 }
@@ -88,6 +92,7 @@ func TeachCommand(a *cli.App) *cobra.Command {
 			"  assay teach --name bottle yolo-export/\n" +
 			"  assay teach --name bottle --decisions\n" +
 			"  assay teach --recipe my-recipes/housing.yaml labelled-housings/\n" +
+			"  assay teach --detect --name crate marked-crates/\n" +
 			"  assay teach --classes --name juice --pass banana,cherry juices/",
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			if err := t.parseFlags(cmd.Flags()); err != nil {
@@ -118,6 +123,11 @@ func TeachCommand(a *cli.App) *cobra.Command {
 		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
 	f.BoolVar(&t.classes, "classes", false,
 		"teach a classifier, which gives each image one class, from a subfolder for each class")
+	f.BoolVar(&t.detect, "detect", false,
+		"teach a detector, which finds and counts parts, from images in which every part has a box")
+	f.BoolVar(&t.defects, "defects", false, "with --detect: the boxes are defects, and each one fails the part")
+	f.BoolVar(&t.finder, "finder", false,
+		"with --detect: instead of counting the parts, check the surface of each, as learned from --good")
 	f.StringSliceVar(&t.pass, "pass", nil,
 		"for a new classifier: the classes that pass (default: those with a name such as good, ok or normal)")
 	f.BoolVar(&t.req.Decisions, "decisions", false, "also teach from the images that operators have decided")
@@ -193,7 +203,7 @@ func (t *teaching) parseFlags(f *pflag.FlagSet) (err error) {
 		}
 	}
 	t.req.ReviewShare, err = parseReviewShare(t.reviewShare)
-	return err
+	return cmp.Or(err, t.checkDetectFlags())
 }
 
 func parseReviewShare(text string) (float64, error) {
@@ -215,14 +225,17 @@ func (t *teaching) checkProduct(paths []string) error {
 	case t.recipe == nil && len(paths) == 0 && !t.labels.AreGiven():
 		return fmt.Errorf("%w: the node has no product %s: name a folder of images, or continue a --draft",
 			usage.Err, t.req.GetRecipe())
-	case t.recipe == nil && !t.classes:
+	case t.recipe != nil && t.detect && len(t.detectorTools()) == 0:
+		return fmt.Errorf("%w: %s has no such detector: choose another --name, or add the check on the product's page",
+			usage.Err, t.recipe.Name)
+	case t.recipe == nil && !t.classes && !t.detect:
 		t.req.NewProduct = t.newProduct
 	case len(t.pass) > 0 && t.recipe != nil:
 		return fmt.Errorf("%w: the recipe of %s says which classes pass: change it instead of giving --pass",
 			usage.Err, t.req.GetRecipe())
 	case choosesArea:
-		return fmt.Errorf("%w: --align, --any-angle and --box apply only to a new product without --recipe and "+
-			"--classes: change the recipe instead", usage.Err)
+		return fmt.Errorf("%w: --align, --any-angle and --box apply only to a new product without --recipe, "+
+			"--classes and --detect: change the recipe instead", usage.Err)
 	}
 	return nil
 }
@@ -324,6 +337,9 @@ func (t *teaching) chooseTools() (tools []string) {
 			}
 		}
 	}
+	if t.detect {
+		return t.toolsWithDetectors(tools)
+	}
 	if len(tools) == 0 {
 		return []string{""}
 	}
@@ -335,8 +351,13 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 	base := t.req.GetDraft()
 	tools := t.chooseTools()
 	var resp *assayv1.TeachCollectionResponse
+	grade, size := t.req.GetGrade(), t.req.GetSize()
 	for i, tool := range tools {
 		t.req.Tool = tool
+		t.req.Grade, t.req.Size = grade, size
+		if len(tools) > 1 && t.recipe.Tool(tool).Detector != "" { // The grade and the size are meant for the others.
+			t.req.Grade, t.req.Size = "", 0
+		}
 		t.req.NoDraft = t.req.GetEdited() != nil && i < len(tools)-1
 		var err error
 		if resp, err = t.teachWithProgress(ctx); err != nil {

@@ -38,54 +38,83 @@ keep: {pass: 1/100, reduced: true}
 spot_check: ` + inspection.TaughtSpotCheck + "\n"
 
 // addImages adds the images under the paths to the product's collection, as images for teaching.
-func (t *teaching) addImages(ctx context.Context, paths []string) (_ []upload.File, err error) {
+func (t *teaching) addImages(ctx context.Context, paths []string) (uploaded []upload.File, err error) {
+	var selection layout.Set
+	switch {
+	case t.detect:
+		uploaded, err = t.addForDetector(ctx, paths)
+	case t.classes:
+		if selection, err = t.classFolders(paths); err == nil {
+			uploaded, err = t.addClassified(ctx, selection)
+		}
+	case t.recipe != nil && t.recipe.Classifier != nil:
+		err = fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.recipe.Name)
+	case len(paths) > 0 && t.detectsOnlyParts():
+		err = fmt.Errorf("%w: %s has a detector of parts, whose boxes are no defects: add --detect",
+			usage.Err, t.recipe.Name)
+	default:
+		if selection, err = t.labelImages(paths); err == nil {
+			uploaded, err = t.addLabelled(ctx, selection)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return uploaded, t.printLeft(ctx, paths, uploaded)
+}
+
+// addLabelled adds images that are good or bad.
+func (t *teaching) addLabelled(ctx context.Context, set layout.Set) ([]upload.File, error) {
+	upload.PrintFolders(t.remarks, set, false)
+	uploaded, added, err := t.upload(ctx, set, false)
+	if err == nil && len(uploaded) > added {
+		err = t.labelDefects(ctx, uploaded)
+	}
+	return uploaded, err
+}
+
+// addClassified adds the examples of a classifier. The class of one region does not make a part good, so the node
+// derives the label from all classes.
+func (t *teaching) addClassified(ctx context.Context, set layout.Set) ([]upload.File, error) {
+	upload.PrintFolders(t.remarks, set, true)
+	uploaded, _, err := t.upload(ctx, set, true)
+	if err != nil {
+		return nil, err
+	}
+	return uploaded, t.labelClasses(ctx, uploaded)
+}
+
+// upload sends images to the collection. It returns those that the node could read, and how many of them are new.
+func (t *teaching) upload(
+	ctx context.Context,
+	set layout.Set,
+	unlabelled bool,
+) (_ []upload.File, added int, err error) {
 	u := &upload.Uploader{
 		Client: assayv1.NewTestSetServiceClient(t.conn),
 		Header: &assayv1.TestFilesHeader{
-			Name:   t.req.GetRecipe(),
-			By:     t.req.GetBy(),
-			Reason: t.reason,
-			Use:    assayv1.ImageUse_IMAGE_USE_TEACHING,
-			// The class of one region does not make a part good, so the node derives the label from all classes.
-			Unlabelled: t.classes,
+			Name:       t.req.GetRecipe(),
+			By:         t.req.GetBy(),
+			Reason:     t.reason,
+			Use:        assayv1.ImageUse_IMAGE_USE_TEACHING,
+			Unlabelled: unlabelled,
 		},
 		Warn: upload.WarnOnce(t.remarks),
 	}
 	if t.levels != "" {
 		if u.Levels, err = formats.ParseLevels(t.levels); err != nil {
-			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
+			return nil, 0, fmt.Errorf("%w: --levels: %w", usage.Err, err)
 		}
 	}
-	var selection layout.Set
-	switch {
-	case t.classes:
-		selection, err = t.classFolders(paths)
-	case t.recipe != nil && t.recipe.Classifier != nil:
-		err = fmt.Errorf("%w: %s is a classifier: add --classes, or choose another --name", usage.Err, t.recipe.Name)
-	default:
-		selection, err = t.labelImages(paths)
-	}
-	if err != nil {
-		return nil, err
-	}
-	upload.PrintFolders(t.remarks, selection, t.classes)
-	if err := u.Add(ctx, selection); err != nil {
-		return nil, err
+	if err := u.Add(ctx, set); err != nil {
+		return nil, 0, err
 	}
 	upload.PrintAddition(t.remarks, &u.Sum)
 	uploaded := slices.DeleteFunc(u.Files, func(f upload.File) bool { return f.Item == "" })
-	if err := t.printLeft(ctx, paths, uploaded); err != nil {
-		return nil, err
+	if len(uploaded) == 0 {
+		return nil, 0, fmt.Errorf("%w: no image could be read: see the files that were left out", usage.Err)
 	}
-	switch {
-	case len(uploaded) == 0:
-		return nil, fmt.Errorf("%w: no image could be read: see the files that were left out", usage.Err)
-	case t.classes:
-		err = t.labelClasses(ctx, uploaded)
-	case len(uploaded) > int(u.Sum.GetAdded()):
-		err = t.labelDefects(ctx, uploaded)
-	}
-	return uploaded, err
+	return uploaded, int(u.Sum.GetAdded()), nil
 }
 
 // labelImages finds out which of the images are good, and which are bad.

@@ -38,9 +38,12 @@ func printTaught(a *cli.App, resp *assayv1.TeachCollectionResponse) (err error) 
 		fmt.Fprintf(a.Out, "\n%s\n", cli.OneLine(notes[0]))
 	}
 	printChoice(a.Out, resp.GetModel(), r)
-	if resp.GetClasses() != nil {
+	switch {
+	case resp.GetClasses() != nil:
 		err = printClasses(a, resp.GetClasses())
-	} else {
+	case resp.GetDetector() != nil:
+		printDetector(a.Out, resp.GetDetector())
+	default:
 		printInspectedArea(a.Out, r)
 		printFindings(a.Out, resp.GetImages())
 		printCounts(a.Out, r)

@@ -18,8 +18,10 @@ func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
 			refs = append(refs, u.ref)
 		}
 		m, err := c.models.Get(u.ref.Name, u.ref.Version)
-		// A taught classifier's golden set proves that it tells its classes apart.
-		if err == nil && (m.Manifest.Sorts() || detectsGoldenDefect(u.tool, m.Manifest.Golden)) {
+		// A taught classifier's golden set proves that it tells its classes apart, and a detector of parts finds no
+		// defects.
+		if err == nil &&
+			(m.Manifest.Sorts() || m.Manifest.DetectsParts() || detectsGoldenDefect(u.tool, m.Manifest.Golden)) {
 			detecting[u.ref] = true
 		}
 	}

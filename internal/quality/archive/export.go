@@ -106,9 +106,11 @@ func isExported(it inspection.TestItem) bool {
 	return it.Image.State == inspection.ImageKept && isLabelled(it)
 }
 
-// isLabelled reports whether an image is good or bad, or has a class for at least one of its regions.
+// isLabelled reports whether an image is good or bad, has a class for at least one of its regions, or has
+// confirmed boxes of its parts.
 func isLabelled(it inspection.TestItem) bool {
-	return it.Kind.Truth() != inspection.TruthUndecided || it.Kind == inspection.TestUndecided && len(it.Classes) > 0
+	return it.Kind.Truth() != inspection.TruthUndecided ||
+		it.Kind == inspection.TestUndecided && (len(it.Classes) > 0 || it.PartLabels != nil)
 }
 
 // previewImages says whether the items fit into an archive that has `used` bytes and the index x so far. It reads no

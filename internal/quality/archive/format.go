@@ -56,6 +56,7 @@ type testItem struct {
 	Boxes      []inspection.Box        `json:"boxes,omitempty"`
 	Decided    inspection.DecidedCalls `json:"decided,omitzero"`
 	Classes    []inspection.ClassLabel `json:"classes,omitempty"`
+	PartLabels *inspection.PartLabels  `json:"part_labels,omitempty"`
 	View       string                  `json:"view,omitempty"`
 	Reference  string                  `json:"reference,omitempty"`
 	Serial     string                  `json:"serial,omitempty"`
@@ -82,6 +83,7 @@ func fromItem(it inspection.TestItem) testItem {
 		Boxes:      it.Boxes,
 		Decided:    it.Decided,
 		Classes:    it.Classes,
+		PartLabels: it.PartLabels,
 		View:       it.Frame.View,
 		Reference:  it.Frame.Reference,
 		Serial:     it.Frame.Serial,
@@ -115,6 +117,8 @@ func (it testItem) toItem() inspection.TestItem {
 		Frame:   frame,
 		Use:     it.Use,
 		Serial:  it.PartSerial,
+
+		PartLabels: it.PartLabels,
 	}
 }
 
@@ -132,6 +136,7 @@ func (it testItem) validate() error {
 		return damaged("a test image has the use %.40q", it.Use)
 	}
 	return errors.Join(
+		it.PartLabels.Validate(),
 		api.ValidateID(inspection.ResultID(it.ID)),
 		inspection.ValidName("class", it.Class),
 		inspection.ValidName("view", it.View),

@@ -202,6 +202,9 @@ func (s handlers) UpdateTestItems(
 		InBulk:   r.GetInBulk(),
 		Objects:  proto.MapSlice(r.GetObjectClasses(), toObjectClass),
 		Boxes:    proto.MapSlice(r.GetBoxes(), proto.ToBox),
+
+		PartLabels:      toPartLabels(r.GetPartLabels()),
+		ClearPartLabels: r.GetClearPartLabels(),
 	})
 	return &assayv1.UpdateTestItemsResponse{
 		Updated:   int32(done.Changed),

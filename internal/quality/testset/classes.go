@@ -169,4 +169,5 @@ type decidedColumn struct {
 	Classes  []inspection.ClassLabel `json:"classes,omitempty"`
 	Proposed []inspection.ClassLabel `json:"proposed,omitempty"`
 	Paths    []string                `json:"paths,omitempty"`
+	Parts    *inspection.PartLabels  `json:"parts,omitempty"`
 }

@@ -110,6 +110,7 @@ func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.Te
 		return err
 	}
 	now.Classes = old.Classes // An operator only proposes a class, and takes none away.
+	now.PartLabels = old.PartLabels
 	label, err := labelColumns(now)
 	if err != nil {
 		return err

@@ -81,6 +81,7 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 		r.Classes = decided.Classes
 		r.Proposed = decided.Proposed
 		r.Paths = decided.Paths
+		r.PartLabels = decided.Parts
 		return r, err
 	}
 	return q
@@ -203,6 +204,7 @@ func (s SQLStore) AddTestFiles(
 			if old := items[it.ID]; old.Kind.Truth() == inspection.TruthUndecided {
 				it.Use = cmp.Or(old.Use, it.Use)
 				it.Classes = old.Classes
+				it.PartLabels = old.PartLabels
 				items[it.ID] = it
 			}
 		}
@@ -310,13 +312,14 @@ func givesFirstLabel(old, added inspection.TestItem) bool {
 }
 
 // replaceUnlabelled replaces a file that has no label by its labelled copy. A reservation for testing stays, and so
-// do the classes of the regions that were labelled already.
+// do the classes of the regions and the boxes of the parts.
 func replaceUnlabelled(t *store.Tx, set string, old, labelled inspection.TestItem) error {
 	if old.Use == inspection.UseTesting {
 		labelled.Use = old.Use
 	}
-	if len(old.Classes) > 0 {
+	if len(old.Classes) > 0 || old.PartLabels != nil {
 		labelled.Classes = old.Classes
+		labelled.PartLabels = old.PartLabels
 		labelled.Use = old.Use
 	}
 	if _, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", set, old.ID); err != nil {
@@ -370,7 +373,7 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 
 // labelColumns returns the columns that a disposition can change.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
-	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes, it.Proposed, it.Paths})
+	decided, err := json.Marshal(decidedColumn{it.Decided, it.Classes, it.Proposed, it.Paths, it.PartLabels})
 	if err != nil {
 		return nil, err
 	}

@@ -34,25 +34,34 @@ type Update struct {
 	InBulk bool
 	// Objects has classes for some objects of a single item. See WithObjectClasses.
 	Objects []ObjectClass
+	// PartLabels replaces the boxes of a single item's parts, and ClearPartLabels removes those of each item.
+	PartLabels      *inspection.PartLabels
+	ClearPartLabels bool
 }
 
 func (u Update) validate(items int) error {
 	classes := len(u.Classes) + len(u.Objects)
+	changesParts := u.PartLabels != nil || u.ClearPartLabels
 	switch {
 	case len(u.Objects) > 0 && items != 1, len(u.Objects) > maxLabels:
 		return fmt.Errorf("%w: objects have their own places in each image: name one item, and at most %d objects",
 			inspection.ErrInvalid, maxLabels)
+	case u.PartLabels != nil && (items != 1 || u.ClearPartLabels):
+		return fmt.Errorf(
+			"%w: parts have their own places in each image: name one item, and do not also clear its parts",
+			inspection.ErrInvalid,
+		)
 	case items == 0 || items > maxUpdatedItems:
 		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
 	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
 		return fmt.Errorf("%w: the label is %s: give good or defective", inspection.ErrInvalid, u.Truth)
 	case u.Truth != "" && classes > 0:
 		return fmt.Errorf("%w: the label follows from the classes: give only one of the two", inspection.ErrInvalid)
-	case u.Truth == "" && u.Use == "" && !u.SetBoxes && classes == 0, len(u.Boxes) > 0 && !u.SetBoxes:
+	case u.Truth == "" && u.Use == "" && !u.SetBoxes && classes == 0 && !changesParts, len(u.Boxes) > 0 && !u.SetBoxes:
 		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
 	}
-	return u.validateBoxes()
+	return errors.Join(u.validateBoxes(), u.PartLabels.Validate())
 }
 
 func (u Update) validateBoxes() error {
@@ -101,6 +110,9 @@ func (u Update) relabel(it inspection.TestItem) (_ inspection.TestItem, err erro
 		if it, err = WithObjectClasses(it, u.Recipe, u.Objects); err != nil {
 			return it, err
 		}
+	}
+	if u.PartLabels != nil || u.ClearPartLabels {
+		it.PartLabels = u.PartLabels
 	}
 	if u.SetBoxes {
 		it.Boxes = u.Boxes
@@ -282,6 +294,9 @@ func describeLabel(it inspection.TestItem) string {
 		if l.Object {
 			words = append(words, fmt.Sprintf("at=%v", l.Crop))
 		}
+	}
+	if l := it.PartLabels; l != nil {
+		words = append(words, fmt.Sprintf("parts=%d:%s", len(l.Boxes), l.Digest()))
 	}
 	return strings.Join(words, " ") + "\n"
 }

@@ -56,6 +56,9 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 
 		ProposedClasses: proto.MapSlice(it.Proposed, fromClassLabel),
 	}
+	if it.PartLabels != nil {
+		m.PartLabels = &assayv1.PartLabels{Boxes: proto.MapSlice(it.PartLabels.Boxes, FromPartBox)}
+	}
 	if it.Result != "" {
 		m.Key = proto.FromKey(it.Frame.Key)
 	}
@@ -71,6 +74,21 @@ func fromClassLabel(l inspection.ClassLabel) *assayv1.ClassLabel {
 		Fails:  l.Fails,
 		Object: l.Object,
 	}
+}
+
+// FromPartBox converts the box of a part to its protobuf message.
+func FromPartBox(part inspection.PartBox) *assayv1.PartBox {
+	return &assayv1.PartBox{Box: proto.FromBox(part.Box), Class: part.Class}
+}
+
+func toPartLabels(m *assayv1.PartLabels) *inspection.PartLabels {
+	if m == nil {
+		return nil
+	}
+	toPartBox := func(part *assayv1.PartBox) inspection.PartBox {
+		return inspection.PartBox{Box: proto.ToBox(part.GetBox()), Class: part.GetClass()}
+	}
+	return &inspection.PartLabels{Boxes: proto.MapSlice(m.GetBoxes(), toPartBox)}
 }
 
 func toObjectClass(m *assayv1.ObjectClass) ObjectClass {

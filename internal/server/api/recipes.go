@@ -123,6 +123,7 @@ func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		out.Revision = proto.FromRevision(st.Revision)
 	}
 	for _, tool := range r.ModelTools() {
+		out.HasDetector = out.HasDetector || r.Tool(tool).Detector != ""
 		for _, class := range cmp.Or(r.Tool(tool).Classifier, &inspection.ClassifierRules{}).Classes {
 			out.ClassifierClasses = append(out.ClassifierClasses, class.Name)
 		}
@@ -198,16 +199,17 @@ func fromClasses(rules map[string]inspection.ClassRule) map[string]*assayv1.Clas
 	out := map[string]*assayv1.ClassRule{}
 	for class, c := range rules {
 		out[class] = &assayv1.ClassRule{
-			Ignore:    c.Ignore,
-			ReviewAt:  c.ReviewAt,
-			RejectAt:  c.RejectAt,
-			MinSizePx: c.MinSizePx,
-			MinSizeMm: c.MinSizeMM,
-			MaxCount:  int32(c.MaxCount),
-			Severity:  int32(c.Severity),
-			Code:      c.Code,
-			Labels:    c.Labels,
-			PresentAt: c.PresentAt,
+			Ignore:     c.Ignore,
+			ReviewAt:   c.ReviewAt,
+			RejectAt:   c.RejectAt,
+			MinSizePx:  c.MinSizePx,
+			MinSizeMm:  c.MinSizeMM,
+			MaxCount:   int32(c.MaxCount),
+			Severity:   int32(c.Severity),
+			Code:       c.Code,
+			Labels:     c.Labels,
+			PresentAt:  c.PresentAt,
+			DoubtfulAt: c.DoubtfulAt,
 		}
 		if c.Expect != nil {
 			out[class].Expect = proto.FromCount(*c.Expect)

@@ -18,6 +18,7 @@ type learnedCrop struct {
 	// no longer gives that region to the tool.
 	heldOut inspection.Defect
 	bad     bool
+	parts   string         // parts is the digest of the boxes with which a detector of parts has learned the image.
 	object  inspection.Box // object is the box of the object that the crop shows. It is zero for a whole region.
 	class   int            // class is the number of the class with which a classifier has learned the crop, or else 0.
 }
@@ -38,6 +39,7 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 				bad:     im.Defective(),
 				class:   class.Number,
 				object:  im.ObjectBox(),
+				parts:   im.PartLabels,
 			}
 			if slices.Contains(m.Manifest.Labels, im.Class) {
 				crop.heldOut.Class = im.Class
@@ -75,6 +77,8 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 	if im.relabelled = slices.ContainsFunc(crops, im.hasOtherClass); im.relabelled {
 		return
 	}
+	// A detector of parts has learned the image as neither good nor bad, and has no held-out score.
+	crops = slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.parts != "" })
 	crops = slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.class != 0 })
 	if it.Kind == inspection.TestUndecided {
 		// A frame that was collected with the same bytes as a taught file has never had a label.
@@ -107,8 +111,12 @@ func (im *image) findObject(c *learnedCrop) bool {
 	return false
 }
 
-// hasOtherClass reports whether a classifier has learned a crop of the image with another class than it has now.
+// hasOtherClass reports whether a classifier has learned a crop of the image with another class than it has now, or a
+// detector with other boxes of parts.
 func (im *image) hasOtherClass(c learnedCrop) bool {
+	if c.parts != "" {
+		return c.parts != im.item.PartLabels.Digest()
+	}
 	if c.object != (inspection.Box{}) {
 		label := testset.MatchLabels(im.objectLabels[c.heldOut.Region], []inspection.Box{c.object})[0]
 		return c.class != 0 && label.Number != 0 && label.Number != c.class

@@ -16,6 +16,7 @@ const (
 	maxMean      = "image.max_mean"
 	minContrast  = "image.min_contrast"
 	minSharpness = "image.min_sharpness"
+	maxSharpness = "image.max_sharpness"
 	areaPx       = "reference.area_px"
 	lengthPx     = "reference.length_px"
 )

@@ -29,7 +29,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Colours:     map[string]string{},
 	}
 	for tool, m := range r.taught {
-		if !m.Manifest.Sorts() {
+		if isSurface(m) {
 			s.Colours[tool] = string(m.Manifest.Training.Colour)
 		}
 	}
@@ -70,10 +70,11 @@ func (r result) summary() *assayv1.CollectionSummary {
 	return s
 }
 
+func isSurface(m *models.Model) bool { return m.Manifest.Task == models.TaskAnomaly }
+
 // advice says what would help a surface model that makes mistakes, given its good parts for teaching and its
 // independent bad parts.
 func (r result) advice(goodParts, badParts int) (all []assayv1.Advice) {
-	isSurface := func(m *models.Model) bool { return !m.Manifest.Sorts() }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(r.taught)), isSurface) {
 		return nil
 	}
@@ -136,7 +137,7 @@ func (r result) hasSmallDefect(im image) bool {
 			input := m.Manifest.Inputs[0]
 			// An area of size 0 gives an infinite width.
 			width := min(box.W()*float64(input.Width)/area.W(), box.H()*float64(input.Height)/area.H())
-			if width < train.MinDefectPixels && !m.Manifest.Sorts() {
+			if width < train.MinDefectPixels && isSurface(m) {
 				return true
 			}
 		}

@@ -14,6 +14,7 @@ import (
 // collection has just enough parts to need no advice.
 func newResult() *result {
 	m := &models.Model{}
+	m.Manifest.Task = models.TaskAnomaly
 	m.Manifest.Inputs = []models.Input{{Width: 100, Height: 100}}
 	m.Manifest.Training.FrameSize = []int{400, 400}
 	r := &result{taught: map[string]*models.Model{"": m}}

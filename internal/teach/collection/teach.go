@@ -228,6 +228,9 @@ func (d Deps) teachTool(
 	if err := writeObjectSizes(&made, resolved.Recipe, req.Name); err != nil {
 		return made, err
 	}
+	if err := fitToDetector(&made, resolved.Recipe, tool, req.Base); err != nil {
+		return made, err
+	}
 	if slices.Contains(missing, req.Name) {
 		return made, fitToFirstVersion(&made, resolved.Recipe)
 	}
@@ -303,7 +306,7 @@ func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) 
 		if named != "" || len(r.Tools) == 0 { // Teaching explains why it refuses an imported model.
 			return tool != named
 		}
-		if r.Finds(tool) { // A detector that finds objects is never taught, even if it is still missing.
+		if r.Finds(tool) { // A finder is taught only if it is named. It may be an imported detector that is missing.
 			return true
 		}
 		m, err := d.Models.Get(r.Tool(tool).Model.Name, r.ModelOf(tool, v.Model).Version)

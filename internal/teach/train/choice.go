@@ -146,11 +146,16 @@ func (r Request) sideFor(grade graph.Grade) int {
 
 // timed returns c with the part time and the budget of a model that needs runTime for each image.
 func (r Request) timed(c Choice, runTime time.Duration) Choice {
-	const step = 100 * time.Millisecond
 	c.PartTime = runTime * time.Duration(r.runs())
-	c.Budget = cmp.Or(r.CycleTime, defaultBudget)
-	if 2*c.PartTime > c.Budget {
-		c.Budget = (2*c.PartTime + step - 1).Truncate(step)
-	}
+	c.Budget = budgetFor(c.PartTime, r.CycleTime)
 	return c
+}
+
+// budgetFor returns the budget for a recipe whose models need partTime. The cycle time may be 0.
+func budgetFor(partTime, cycleTime time.Duration) time.Duration {
+	const step = 100 * time.Millisecond
+	if budget := cmp.Or(cycleTime, defaultBudget); 2*partTime <= budget {
+		return budget
+	}
+	return (2*partTime + step - 1).Truncate(step)
 }

@@ -153,6 +153,8 @@ type loader struct {
 	size   graph.Size
 	cells  models.Cells
 	decode models.Decode
+	// interpolates resizes linearly instead of by averaging.
+	interpolates bool
 	// allowsBlank leaves the test for blank images to the caller.
 	allowsBlank bool
 	// names maps the hash of each loaded image's pixels to the image's name. It is used to detect duplicates.
@@ -198,6 +200,9 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 		Scale:        1,
 		Mean:         []float64{0, 0, 0},
 		Std:          []float64{1, 1, 1},
+	}
+	if l.interpolates {
+		spec.Filter = imaging.Linear
 	}
 	if err := worker.DecodeCrop(im, spec, decoded); err != nil {
 		return loadedImage{}, err

@@ -87,31 +87,45 @@ func brightnessLimits(
 	examples []Example,
 	images Source,
 ) (limits inspection.ImageLimits, _ error) {
+	frames, err := measureFrames(ctx, cfg, examples, images)
+	lowest, highest := float64(math.MaxUint8), 0.0
+	for _, facts := range frames {
+		own := autolimit.FirstImageLimits(&facts)
+		lowest = min(lowest, own["min_mean"])
+		highest = max(highest, own["max_mean"])
+	}
+	return inspection.ImageLimits{MinMean: &lowest, MaxMean: &highest}, err
+}
+
+// measureFrames measures the whole frame of each example.
+func measureFrames(
+	ctx context.Context,
+	cfg train.Config,
+	examples []Example,
+	images Source,
+) (frames []inspection.ImageFacts, _ error) {
 	w, err := imaging.NewWorker(cfg.Limits)
 	if err != nil {
-		return limits, err
+		return nil, err
 	}
 	defer w.Close()
 	pixels := imaging.NewImage()
 	defer pixels.Close()
-	lowest, highest := float64(math.MaxUint8), 0.0
 	for _, e := range examples {
 		im, err := images(ctx, string(e.ID))
 		if err == nil {
 			err = w.Decode(im, imaging.Gray, pixels)
 		}
 		if err != nil {
-			return limits, err
+			return nil, err
 		}
 		facts, err := w.Measure(pixels)
 		if err != nil {
-			return limits, err
+			return nil, err
 		}
-		own := autolimit.FirstImageLimits(&facts)
-		lowest = min(lowest, own["min_mean"])
-		highest = max(highest, own["max_mean"])
+		frames = append(frames, facts)
 	}
-	return inspection.ImageLimits{MinMean: &lowest, MaxMean: &highest}, nil
+	return frames, nil
 }
 
 // ofExpectedSize returns a Source that refuses an image of another size than r expects, because r's regions would cut
@@ -120,7 +134,7 @@ func ofExpectedSize(images Source, r *inspection.Recipe, view string) Source {
 	return func(ctx context.Context, key string) (inspection.Image, error) {
 		im, err := images(ctx, key)
 		want, isFixed := r.SizeOf(view)
-		if err != nil || !isFixed {
+		if err != nil || !isFixed || want == (inspection.Size{}) { // The zero size stands for any size.
 			return im, err
 		}
 		h, err := imaging.ReadHeader(im, imaging.Limits{})

@@ -38,6 +38,9 @@ type TrainTask struct {
 	For *inspection.Recipe
 	// Classes is set to teach a classifier instead of a surface model. Origin.Class then names each example's class.
 	Classes []inspection.SortClass
+	// Detector is set to teach a detector. Boxes then has the objects of each image, in px of the frame.
+	Detector inspection.DetectorUse
+	Boxes    map[inspection.ResultID][]inspection.PartBox
 	// Objects has an entry for each frame whose region stands for each object. The key is Frame.Key, without an object.
 	Objects map[string]FoundObjects
 	// ExtraRuns is the number of model runs that the objects of a typical part add to train.RunsPerPart.
@@ -106,7 +109,8 @@ type Trained struct {
 	Limits    inspection.ImageLimits
 	Hidden    float64 // Hidden is the fraction of the image that the model ignores, from 0 to 1.
 	Alignment train.Alignment
-	Sorted    Sorted // Sorted is set for a classifier, together with Report.Choice.
+	Sorted    Sorted   // Sorted is set for a classifier, together with Report.Choice.
+	Detected  Detected // Detected is set for a detector, together with Report.Choice.
 }
 
 // trainingSet contains the worker's bookkeeping for the images of a train.Request.
@@ -180,6 +184,9 @@ func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, ch
 	defer t.cuts.close()
 	if t.Classes != nil {
 		return t.trainClassifier(ctx, cfg, images)
+	}
+	if t.Detector != "" {
+		return t.trainDetector(ctx, cfg, images)
 	}
 	set := t.addImages(ctx, cfg, &req, images)
 	req = t.completeRequest(req, set)

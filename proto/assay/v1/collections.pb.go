@@ -1384,7 +1384,7 @@ type TeachCollectionResponse struct {
 	// The result of checking each image, or each crop that is named IMAGE/REGION. Only a new product's images have
 	// heatmaps, and the list is empty for a classifier.
 	Images []*ScreenedImage `protobuf:"bytes,13,rep,name=images,proto3" json:"images,omitempty"`
-	// Absent after a dry run. For a classifier, it has only the grade, the size, the speed and `fallback`.
+	// Absent after a dry run. For a classifier or a detector, it has only the grade, the size, the speed and `fallback`.
 	Report *TeachingReport `protobuf:"bytes,14,opt,name=report,proto3" json:"report,omitempty"`
 	// What a person should know, such as the images that were left out. The notes that begin with "Warning:" come first.
 	// They put `classes.background_differs` and `classes.unseen` into English.
@@ -1395,6 +1395,8 @@ type TeachCollectionResponse struct {
 	RejectNotes []*Problem `protobuf:"bytes,17,rep,name=reject_notes,json=rejectNotes,proto3" json:"reject_notes,omitempty"`
 	// The cross-validation of a classifier.
 	Classes *ClassReport `protobuf:"bytes,18,opt,name=classes,proto3,oneof" json:"classes,omitempty"`
+	// The test of a detector.
+	Detector *DetectorReport `protobuf:"bytes,80,opt,name=detector,proto3,oneof" json:"detector,omitempty"`
 	// The fraction of a new product's images that is not inspected, if that is more than half. Otherwise it is 0.
 	HiddenShare float64 `protobuf:"fixed64,19,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
 	// Absent unless the new version would replace the active version of a surface model.
@@ -1503,6 +1505,13 @@ func (x *TeachCollectionResponse) GetRejectNotes() []*Problem {
 func (x *TeachCollectionResponse) GetClasses() *ClassReport {
 	if x != nil {
 		return x.Classes
+	}
+	return nil
+}
+
+func (x *TeachCollectionResponse) GetDetector() *DetectorReport {
+	if x != nil {
+		return x.Detector
 	}
 	return nil
 }
@@ -1730,6 +1739,207 @@ func (x *VersionScore) GetParts() int32 {
 	return 0
 }
 
+// What teaching has found out about a detector. Some images are held out once, and are searched by a detector that has
+// learned only the others. The stored version has learned all images.
+type DetectorReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The classes, with the number of boxes from which each was learned.
+	Classes map[string]int32 `protobuf:"bytes,1,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The number of images that the detector has learned.
+	Images int32 `protobuf:"varint,2,opt,name=images,proto3" json:"images,omitempty"`
+	// The held-out images. The list is empty if too few images have objects, and nothing is tested then.
+	HeldOut []*HeldOutImage `protobuf:"bytes,3,rep,name=held_out,json=heldOut,proto3" json:"held_out,omitempty"`
+	// The pairs of classes that were often taken for each other. A classifier on each object tells them apart better.
+	Confused []*ClassPair `protobuf:"bytes,4,rep,name=confused,proto3" json:"confused,omitempty"`
+	// True if all boxes have one size. The detector then gives that size to every object, and cannot tell sizes.
+	SameSize bool `protobuf:"varint,5,opt,name=same_size,json=sameSize,proto3" json:"same_size,omitempty"`
+	// The side of the median object, in px of the model's input.
+	ObjectPx float64 `protobuf:"fixed64,6,opt,name=object_px,json=objectPx,proto3" json:"object_px,omitempty"`
+	// True if the objects are too small for the image, so that many may be missed.
+	TooSmall bool `protobuf:"varint,7,opt,name=too_small,json=tooSmall,proto3" json:"too_small,omitempty"`
+	// True if the model needs more than half of the cycle time on one core.
+	TooSlow bool `protobuf:"varint,8,opt,name=too_slow,json=tooSlow,proto3" json:"too_slow,omitempty"`
+	// The counts that teaching has written into the recipe, by class. They are those of most of the images.
+	NewCounts     map[string]int32 `protobuf:"bytes,9,rep,name=new_counts,json=newCounts,proto3" json:"new_counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DetectorReport) Reset() {
+	*x = DetectorReport{}
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DetectorReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DetectorReport) ProtoMessage() {}
+
+func (x *DetectorReport) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DetectorReport.ProtoReflect.Descriptor instead.
+func (*DetectorReport) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DetectorReport) GetClasses() map[string]int32 {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *DetectorReport) GetImages() int32 {
+	if x != nil {
+		return x.Images
+	}
+	return 0
+}
+
+func (x *DetectorReport) GetHeldOut() []*HeldOutImage {
+	if x != nil {
+		return x.HeldOut
+	}
+	return nil
+}
+
+func (x *DetectorReport) GetConfused() []*ClassPair {
+	if x != nil {
+		return x.Confused
+	}
+	return nil
+}
+
+func (x *DetectorReport) GetSameSize() bool {
+	if x != nil {
+		return x.SameSize
+	}
+	return false
+}
+
+func (x *DetectorReport) GetObjectPx() float64 {
+	if x != nil {
+		return x.ObjectPx
+	}
+	return 0
+}
+
+func (x *DetectorReport) GetTooSmall() bool {
+	if x != nil {
+		return x.TooSmall
+	}
+	return false
+}
+
+func (x *DetectorReport) GetTooSlow() bool {
+	if x != nil {
+		return x.TooSlow
+	}
+	return false
+}
+
+func (x *DetectorReport) GetNewCounts() map[string]int32 {
+	if x != nil {
+		return x.NewCounts
+	}
+	return nil
+}
+
+// The result of one held-out image, or of one region of that image.
+type HeldOutImage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the image in the collection.
+	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	// The number of labelled objects.
+	Objects int32 `protobuf:"varint,2,opt,name=objects,proto3" json:"objects,omitempty"`
+	// The labelled objects that no found box overlaps by 0.3. All boxes are in px of the image.
+	Missed []*PartBox `protobuf:"bytes,3,rep,name=missed,proto3" json:"missed,omitempty"`
+	// The found boxes that overlap no labelled object. Such a box may show an object whose label was forgotten.
+	Extra []*PartBox `protobuf:"bytes,4,rep,name=extra,proto3" json:"extra,omitempty"`
+	// The labelled objects that were found with another class. Each has the class that the detector gave.
+	WrongClass    []*PartBox `protobuf:"bytes,5,rep,name=wrong_class,json=wrongClass,proto3" json:"wrong_class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldOutImage) Reset() {
+	*x = HeldOutImage{}
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldOutImage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldOutImage) ProtoMessage() {}
+
+func (x *HeldOutImage) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldOutImage.ProtoReflect.Descriptor instead.
+func (*HeldOutImage) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *HeldOutImage) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *HeldOutImage) GetObjects() int32 {
+	if x != nil {
+		return x.Objects
+	}
+	return 0
+}
+
+func (x *HeldOutImage) GetMissed() []*PartBox {
+	if x != nil {
+		return x.Missed
+	}
+	return nil
+}
+
+func (x *HeldOutImage) GetExtra() []*PartBox {
+	if x != nil {
+		return x.Extra
+	}
+	return nil
+}
+
+func (x *HeldOutImage) GetWrongClass() []*PartBox {
+	if x != nil {
+		return x.WrongClass
+	}
+	return nil
+}
+
 // The cross-validation of a classifier. Counting the examples by `label` and `answer` gives the confusion matrix.
 type ClassReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1753,7 +1963,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1975,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1988,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -1834,7 +2044,7 @@ type ClassRegions struct {
 
 func (x *ClassRegions) Reset() {
 	*x = ClassRegions{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +2056,7 @@ func (x *ClassRegions) String() string {
 func (*ClassRegions) ProtoMessage() {}
 
 func (x *ClassRegions) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +2069,7 @@ func (x *ClassRegions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRegions.ProtoReflect.Descriptor instead.
 func (*ClassRegions) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClassRegions) GetClass() string {
@@ -1894,7 +2104,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2116,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2129,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -1968,7 +2178,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2190,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2203,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -2027,7 +2237,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2249,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2262,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -2111,7 +2321,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2333,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2346,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -2205,7 +2415,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2427,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2440,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -2276,7 +2486,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2288,7 +2498,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2301,7 +2511,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -2340,7 +2550,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[23]
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2562,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[23]
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2575,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{25}
 }
 
 type LabelFoldersRequest struct {
@@ -2380,7 +2590,7 @@ type LabelFoldersRequest struct {
 
 func (x *LabelFoldersRequest) Reset() {
 	*x = LabelFoldersRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2392,7 +2602,7 @@ func (x *LabelFoldersRequest) String() string {
 func (*LabelFoldersRequest) ProtoMessage() {}
 
 func (x *LabelFoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2405,7 +2615,7 @@ func (x *LabelFoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelFoldersRequest.ProtoReflect.Descriptor instead.
 func (*LabelFoldersRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LabelFoldersRequest) GetFiles() []*FolderFile {
@@ -2438,7 +2648,7 @@ type FolderFile struct {
 
 func (x *FolderFile) Reset() {
 	*x = FolderFile{}
-	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	mi := &file_assay_v1_collections_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2660,7 @@ func (x *FolderFile) String() string {
 func (*FolderFile) ProtoMessage() {}
 
 func (x *FolderFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	mi := &file_assay_v1_collections_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2673,7 @@ func (x *FolderFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FolderFile.ProtoReflect.Descriptor instead.
 func (*FolderFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FolderFile) GetPath() string {
@@ -2508,7 +2718,7 @@ type LabelFoldersResponse struct {
 
 func (x *LabelFoldersResponse) Reset() {
 	*x = LabelFoldersResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	mi := &file_assay_v1_collections_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2520,7 +2730,7 @@ func (x *LabelFoldersResponse) String() string {
 func (*LabelFoldersResponse) ProtoMessage() {}
 
 func (x *LabelFoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	mi := &file_assay_v1_collections_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2533,7 +2743,7 @@ func (x *LabelFoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelFoldersResponse.ProtoReflect.Descriptor instead.
 func (*LabelFoldersResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LabelFoldersResponse) GetImages() []*LabelledFile {
@@ -2683,7 +2893,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06ignore\x18\x04 \x03(\v2\r.assay.v1.BoxR\x06ignore\x12)\n" +
 	"\aoutline\x18\x05 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12#\n" +
 	"\raccept_hidden\x18\x06 \x01(\bR\facceptHiddenB\x06\n" +
-	"\x04_box\"\xb5\x04\n" +
+	"\x04_box\"\xfd\x04\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12(\n" +
 	"\x05model\x18\n" +
@@ -2695,14 +2905,16 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x05notes\x18\x0f \x03(\tR\x05notes\x12.\n" +
 	"\achanges\x18\x10 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x124\n" +
 	"\freject_notes\x18\x11 \x03(\v2\x11.assay.v1.ProblemR\vrejectNotes\x124\n" +
-	"\aclasses\x18\x12 \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01\x12!\n" +
+	"\aclasses\x18\x12 \x01(\v2\x15.assay.v1.ClassReportH\x00R\aclasses\x88\x01\x01\x129\n" +
+	"\bdetector\x18P \x01(\v2\x18.assay.v1.DetectorReportH\x01R\bdetector\x88\x01\x01\x12!\n" +
 	"\fhidden_share\x18\x13 \x01(\x01R\vhiddenShare\x12A\n" +
 	"\n" +
-	"comparison\x18< \x01(\v2\x1c.assay.v1.TeachingComparisonH\x01R\n" +
+	"comparison\x18< \x01(\v2\x1c.assay.v1.TeachingComparisonH\x02R\n" +
 	"comparison\x88\x01\x01\x12\x1a\n" +
 	"\boutliers\x18= \x03(\tR\boutliersB\n" +
 	"\n" +
-	"\b_classesB\r\n" +
+	"\b_classesB\v\n" +
+	"\t_detectorB\r\n" +
 	"\v_comparison\"\xf0\x02\n" +
 	"\x12TeachingComparison\x12%\n" +
 	"\x0eactive_version\x18\x01 \x01(\tR\ractiveVersion\x12\x19\n" +
@@ -2722,7 +2934,31 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"falseCalls\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x1b\n" +
 	"\tcall_rate\x18\x03 \x01(\x01R\bcallRate\x12\x14\n" +
-	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\x96\x02\n" +
+	"\x05parts\x18\x04 \x01(\x05R\x05parts\"\x81\x04\n" +
+	"\x0eDetectorReport\x12?\n" +
+	"\aclasses\x18\x01 \x03(\v2%.assay.v1.DetectorReport.ClassesEntryR\aclasses\x12\x16\n" +
+	"\x06images\x18\x02 \x01(\x05R\x06images\x121\n" +
+	"\bheld_out\x18\x03 \x03(\v2\x16.assay.v1.HeldOutImageR\aheldOut\x12/\n" +
+	"\bconfused\x18\x04 \x03(\v2\x13.assay.v1.ClassPairR\bconfused\x12\x1b\n" +
+	"\tsame_size\x18\x05 \x01(\bR\bsameSize\x12\x1b\n" +
+	"\tobject_px\x18\x06 \x01(\x01R\bobjectPx\x12\x1b\n" +
+	"\ttoo_small\x18\a \x01(\bR\btooSmall\x12\x19\n" +
+	"\btoo_slow\x18\b \x01(\bR\atooSlow\x12F\n" +
+	"\n" +
+	"new_counts\x18\t \x03(\v2'.assay.v1.DetectorReport.NewCountsEntryR\tnewCounts\x1a:\n" +
+	"\fClassesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\x1a<\n" +
+	"\x0eNewCountsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xc4\x01\n" +
+	"\fHeldOutImage\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x18\n" +
+	"\aobjects\x18\x02 \x01(\x05R\aobjects\x12)\n" +
+	"\x06missed\x18\x03 \x03(\v2\x11.assay.v1.PartBoxR\x06missed\x12'\n" +
+	"\x05extra\x18\x04 \x03(\v2\x11.assay.v1.PartBoxR\x05extra\x122\n" +
+	"\vwrong_class\x18\x05 \x03(\v2\x11.assay.v1.PartBoxR\n" +
+	"wrongClass\"\x96\x02\n" +
 	"\vClassReport\x12\x18\n" +
 	"\aclasses\x18\x01 \x03(\tR\aclasses\x122\n" +
 	"\bexamples\x18\x02 \x03(\v2\x16.assay.v1.ClassExampleR\bexamples\x12/\n" +
@@ -2819,7 +3055,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -2838,99 +3074,112 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TeachCollectionResponse)(nil),    // 14: assay.v1.TeachCollectionResponse
 	(*TeachingComparison)(nil),         // 15: assay.v1.TeachingComparison
 	(*VersionScore)(nil),               // 16: assay.v1.VersionScore
-	(*ClassReport)(nil),                // 17: assay.v1.ClassReport
-	(*ClassRegions)(nil),               // 18: assay.v1.ClassRegions
-	(*ClassExample)(nil),               // 19: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 20: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 21: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 22: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 23: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 24: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 25: assay.v1.CollectImagesResponse
-	(*LabelFoldersRequest)(nil),        // 26: assay.v1.LabelFoldersRequest
-	(*FolderFile)(nil),                 // 27: assay.v1.FolderFile
-	(*LabelFoldersResponse)(nil),       // 28: assay.v1.LabelFoldersResponse
-	nil,                                // 29: assay.v1.CollectionSummary.ColoursEntry
-	(*RecipeRef)(nil),                  // 30: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 31: assay.v1.ModelRef
-	(*Problem)(nil),                    // 32: assay.v1.Problem
-	(ScoreSource)(0),                   // 33: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 34: assay.v1.TestItem
-	(Verdict)(0),                       // 35: assay.v1.Verdict
-	(*Box)(nil),                        // 36: assay.v1.Box
-	(*EditedRecipe)(nil),               // 37: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 38: google.protobuf.Duration
-	(*Point)(nil),                      // 39: assay.v1.Point
-	(*ScreenedImage)(nil),              // 40: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 41: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 42: assay.v1.RuleChange
-	(*LabelledFile)(nil),               // 43: assay.v1.LabelledFile
-	(*GetScoresResponse)(nil),          // 44: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 45: assay.v1.TryImageResponse
+	(*DetectorReport)(nil),             // 17: assay.v1.DetectorReport
+	(*HeldOutImage)(nil),               // 18: assay.v1.HeldOutImage
+	(*ClassReport)(nil),                // 19: assay.v1.ClassReport
+	(*ClassRegions)(nil),               // 20: assay.v1.ClassRegions
+	(*ClassExample)(nil),               // 21: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 22: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 23: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 24: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 25: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 26: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 27: assay.v1.CollectImagesResponse
+	(*LabelFoldersRequest)(nil),        // 28: assay.v1.LabelFoldersRequest
+	(*FolderFile)(nil),                 // 29: assay.v1.FolderFile
+	(*LabelFoldersResponse)(nil),       // 30: assay.v1.LabelFoldersResponse
+	nil,                                // 31: assay.v1.CollectionSummary.ColoursEntry
+	nil,                                // 32: assay.v1.DetectorReport.ClassesEntry
+	nil,                                // 33: assay.v1.DetectorReport.NewCountsEntry
+	(*RecipeRef)(nil),                  // 34: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 35: assay.v1.ModelRef
+	(*Problem)(nil),                    // 36: assay.v1.Problem
+	(ScoreSource)(0),                   // 37: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 38: assay.v1.TestItem
+	(Verdict)(0),                       // 39: assay.v1.Verdict
+	(*Box)(nil),                        // 40: assay.v1.Box
+	(*EditedRecipe)(nil),               // 41: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 42: google.protobuf.Duration
+	(*Point)(nil),                      // 43: assay.v1.Point
+	(*ScreenedImage)(nil),              // 44: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 45: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 46: assay.v1.RuleChange
+	(*PartBox)(nil),                    // 47: assay.v1.PartBox
+	(*LabelledFile)(nil),               // 48: assay.v1.LabelledFile
+	(*GetScoresResponse)(nil),          // 49: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 50: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	30, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	31, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	34, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	35, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	29, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	32, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	31, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	36, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
 	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
-	33, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	34, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	37, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	38, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	35, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	33, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	32, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	36, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	39, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	37, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	36, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	40, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	37, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	41, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	38, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	36, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	36, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	39, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	31, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	40, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	41, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	42, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	32, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
-	17, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
-	15, // 29: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
-	16, // 30: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
-	16, // 31: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
-	19, // 32: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	20, // 33: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	20, // 34: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
-	18, // 35: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
-	36, // 36: assay.v1.ClassExample.object:type_name -> assay.v1.Box
-	23, // 37: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	27, // 38: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
-	43, // 39: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
-	43, // 40: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
-	2,  // 41: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 42: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 43: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 44: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 45: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	26, // 46: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
-	21, // 47: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	24, // 48: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 49: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 50: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	44, // 51: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	45, // 52: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 53: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	28, // 54: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
-	22, // 55: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	25, // 56: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	49, // [49:57] is the sub-list for method output_type
-	41, // [41:49] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	42, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	40, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	40, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	43, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	35, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	44, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	45, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	46, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	36, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	19, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	17, // 29: assay.v1.TeachCollectionResponse.detector:type_name -> assay.v1.DetectorReport
+	15, // 30: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
+	16, // 31: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
+	16, // 32: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
+	32, // 33: assay.v1.DetectorReport.classes:type_name -> assay.v1.DetectorReport.ClassesEntry
+	18, // 34: assay.v1.DetectorReport.held_out:type_name -> assay.v1.HeldOutImage
+	22, // 35: assay.v1.DetectorReport.confused:type_name -> assay.v1.ClassPair
+	33, // 36: assay.v1.DetectorReport.new_counts:type_name -> assay.v1.DetectorReport.NewCountsEntry
+	47, // 37: assay.v1.HeldOutImage.missed:type_name -> assay.v1.PartBox
+	47, // 38: assay.v1.HeldOutImage.extra:type_name -> assay.v1.PartBox
+	47, // 39: assay.v1.HeldOutImage.wrong_class:type_name -> assay.v1.PartBox
+	21, // 40: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	22, // 41: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	22, // 42: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
+	20, // 43: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
+	40, // 44: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	25, // 45: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	29, // 46: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
+	48, // 47: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
+	48, // 48: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
+	2,  // 49: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 50: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 51: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 52: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 53: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	28, // 54: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
+	23, // 55: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	26, // 56: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 57: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 58: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	49, // 59: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	50, // 60: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 61: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	30, // 62: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
+	24, // 63: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	27, // 64: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	57, // [57:65] is the sub-list for method output_type
+	49, // [49:57] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -2948,14 +3197,14 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
-	file_assay_v1_collections_proto_msgTypes[17].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   28,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

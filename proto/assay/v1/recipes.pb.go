@@ -71,7 +71,9 @@ type Recipe struct {
 	// The names of the classes into which the recipe's classifiers sort.
 	ClassifierClasses []string `protobuf:"bytes,100,rep,name=classifier_classes,json=classifierClasses,proto3" json:"classifier_classes,omitempty"`
 	// The classes of a recipe that sorts the whole image, in the recipe's order.
-	Sort          []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
+	Sort []*SortClass `protobuf:"bytes,40,rep,name=sort,proto3" json:"sort,omitempty"`
+	// True if one of the recipe's models is a taught detector.
+	HasDetector   bool `protobuf:"varint,41,opt,name=has_detector,json=hasDetector,proto3" json:"has_detector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,6 +267,13 @@ func (x *Recipe) GetSort() []*SortClass {
 		return x.Sort
 	}
 	return nil
+}
+
+func (x *Recipe) GetHasDetector() bool {
+	if x != nil {
+		return x.HasDetector
+	}
+	return false
 }
 
 // One class of a taught classifier.
@@ -538,7 +547,9 @@ type ClassRule struct {
 	// not defects.
 	Expect *CountRange `protobuf:"bytes,10,opt,name=expect,proto3" json:"expect,omitempty"`
 	// The minimum score for an object to count towards `expect`.
-	PresentAt     float64 `protobuf:"fixed64,11,opt,name=present_at,json=presentAt,proto3" json:"present_at,omitempty"`
+	PresentAt float64 `protobuf:"fixed64,11,opt,name=present_at,json=presentAt,proto3" json:"present_at,omitempty"`
+	// The minimum score of a box that may be an object, or 0. A count gives REVIEW if such boxes would change its verdict.
+	DoubtfulAt    float64 `protobuf:"fixed64,12,opt,name=doubtful_at,json=doubtfulAt,proto3" json:"doubtful_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -646,6 +657,13 @@ func (x *ClassRule) GetExpect() *CountRange {
 func (x *ClassRule) GetPresentAt() float64 {
 	if x != nil {
 		return x.PresentAt
+	}
+	return 0
+}
+
+func (x *ClassRule) GetDoubtfulAt() float64 {
+	if x != nil {
+		return x.DoubtfulAt
 	}
 	return 0
 }
@@ -1597,7 +1615,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9f\t\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc2\t\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1626,7 +1644,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
 	"eject_only\x18\x1b \x01(\bR\tejectOnly\x12-\n" +
 	"\x12classifier_classes\x18d \x03(\tR\x11classifierClasses\x12'\n" +
-	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x1aO\n" +
+	"\x04sort\x18( \x03(\v2\x13.assay.v1.SortClassR\x04sort\x12!\n" +
+	"\fhas_detector\x18) \x01(\bR\vhasDetector\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
@@ -1667,7 +1686,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x06labels\x18\x02 \x03(\v2\x1f.assay.v1.FaultName.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcc\x03\n" +
 	"\tClassRule\x12\x16\n" +
 	"\x06ignore\x18\x01 \x01(\bR\x06ignore\x12\x1b\n" +
 	"\treview_at\x18\x02 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -1681,7 +1700,9 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x06expect\x18\n" +
 	" \x01(\v2\x14.assay.v1.CountRangeR\x06expect\x12\x1d\n" +
 	"\n" +
-	"present_at\x18\v \x01(\x01R\tpresentAt\x1a9\n" +
+	"present_at\x18\v \x01(\x01R\tpresentAt\x12\x1f\n" +
+	"\vdoubtful_at\x18\f \x01(\x01R\n" +
+	"doubtfulAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xed\x01\n" +

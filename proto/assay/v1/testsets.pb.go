@@ -372,7 +372,9 @@ type TestItem struct {
 	ProposedClasses []*ClassLabel `protobuf:"bytes,45,rep,name=proposed_classes,json=proposedClasses,proto3" json:"proposed_classes,omitempty"`
 	// The paths from which the file was last added, if the sender gave any. They let "assay teach" notice that a file has
 	// left its folder.
-	Paths         []string `protobuf:"bytes,60,rep,name=paths,proto3" json:"paths,omitempty"`
+	Paths []string `protobuf:"bytes,60,rep,name=paths,proto3" json:"paths,omitempty"`
+	// The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes.
+	PartLabels    *PartLabels `protobuf:"bytes,46,opt,name=part_labels,json=partLabels,proto3,oneof" json:"part_labels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -547,6 +549,115 @@ func (x *TestItem) GetPaths() []string {
 	return nil
 }
 
+func (x *TestItem) GetPartLabels() *PartLabels {
+	if x != nil {
+		return x.PartLabels
+	}
+	return nil
+}
+
+// Says where all the parts of an image are, so a detector learns the rest of the image as background. These labels make
+// the image neither good nor bad.
+type PartLabels struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 512 boxes, of up to 20 classes. An empty list confirms that the image shows no part.
+	Boxes         []*PartBox `protobuf:"bytes,1,rep,name=boxes,proto3" json:"boxes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartLabels) Reset() {
+	*x = PartLabels{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartLabels) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartLabels) ProtoMessage() {}
+
+func (x *PartLabels) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartLabels.ProtoReflect.Descriptor instead.
+func (*PartLabels) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *PartLabels) GetBoxes() []*PartBox {
+	if x != nil {
+		return x.Boxes
+	}
+	return nil
+}
+
+// The box around one part.
+type PartBox struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The box, in pixels of the image.
+	Box *Box `protobuf:"bytes,1,opt,name=box,proto3" json:"box,omitempty"`
+	// The name of the part's class.
+	Class         string `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartBox) Reset() {
+	*x = PartBox{}
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartBox) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartBox) ProtoMessage() {}
+
+func (x *PartBox) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartBox.ProtoReflect.Descriptor instead.
+func (*PartBox) Descriptor() ([]byte, []int) {
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PartBox) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *PartBox) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
 // The class that an engineer has given to one region of an image, or to one object.
 type ClassLabel struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -569,7 +680,7 @@ type ClassLabel struct {
 
 func (x *ClassLabel) Reset() {
 	*x = ClassLabel{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -581,7 +692,7 @@ func (x *ClassLabel) String() string {
 func (*ClassLabel) ProtoMessage() {}
 
 func (x *ClassLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[3]
+	mi := &file_assay_v1_testsets_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -594,7 +705,7 @@ func (x *ClassLabel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassLabel.ProtoReflect.Descriptor instead.
 func (*ClassLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ClassLabel) GetRegion() string {
@@ -654,7 +765,7 @@ type ObjectClass struct {
 
 func (x *ObjectClass) Reset() {
 	*x = ObjectClass{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -666,7 +777,7 @@ func (x *ObjectClass) String() string {
 func (*ObjectClass) ProtoMessage() {}
 
 func (x *ObjectClass) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[4]
+	mi := &file_assay_v1_testsets_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -679,7 +790,7 @@ func (x *ObjectClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectClass.ProtoReflect.Descriptor instead.
 func (*ObjectClass) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ObjectClass) GetRegion() string {
@@ -713,7 +824,7 @@ type ListTestSetsRequest struct {
 
 func (x *ListTestSetsRequest) Reset() {
 	*x = ListTestSetsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +836,7 @@ func (x *ListTestSetsRequest) String() string {
 func (*ListTestSetsRequest) ProtoMessage() {}
 
 func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[5]
+	mi := &file_assay_v1_testsets_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +849,7 @@ func (x *ListTestSetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsRequest.ProtoReflect.Descriptor instead.
 func (*ListTestSetsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListTestSetsRequest) GetRecipe() string {
@@ -757,7 +868,7 @@ type ListTestSetsResponse struct {
 
 func (x *ListTestSetsResponse) Reset() {
 	*x = ListTestSetsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +880,7 @@ func (x *ListTestSetsResponse) String() string {
 func (*ListTestSetsResponse) ProtoMessage() {}
 
 func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[6]
+	mi := &file_assay_v1_testsets_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +893,7 @@ func (x *ListTestSetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTestSetsResponse.ProtoReflect.Descriptor instead.
 func (*ListTestSetsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListTestSetsResponse) GetSets() []*TestSet {
@@ -808,7 +919,7 @@ type GetTestSetRequest struct {
 
 func (x *GetTestSetRequest) Reset() {
 	*x = GetTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +931,7 @@ func (x *GetTestSetRequest) String() string {
 func (*GetTestSetRequest) ProtoMessage() {}
 
 func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[7]
+	mi := &file_assay_v1_testsets_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +944,7 @@ func (x *GetTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetRequest.ProtoReflect.Descriptor instead.
 func (*GetTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetTestSetRequest) GetName() string {
@@ -883,7 +994,7 @@ type GetTestSetResponse struct {
 
 func (x *GetTestSetResponse) Reset() {
 	*x = GetTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -895,7 +1006,7 @@ func (x *GetTestSetResponse) String() string {
 func (*GetTestSetResponse) ProtoMessage() {}
 
 func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[8]
+	mi := &file_assay_v1_testsets_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -908,7 +1019,7 @@ func (x *GetTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTestSetResponse.ProtoReflect.Descriptor instead.
 func (*GetTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetTestSetResponse) GetSet() *TestSet {
@@ -956,7 +1067,7 @@ type TestSetAddition struct {
 
 func (x *TestSetAddition) Reset() {
 	*x = TestSetAddition{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1079,7 @@ func (x *TestSetAddition) String() string {
 func (*TestSetAddition) ProtoMessage() {}
 
 func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[9]
+	mi := &file_assay_v1_testsets_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1092,7 @@ func (x *TestSetAddition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestSetAddition.ProtoReflect.Descriptor instead.
 func (*TestSetAddition) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TestSetAddition) GetAdded() int32 {
@@ -1058,7 +1169,7 @@ type AddTestResultsRequest struct {
 
 func (x *AddTestResultsRequest) Reset() {
 	*x = AddTestResultsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1181,7 @@ func (x *AddTestResultsRequest) String() string {
 func (*AddTestResultsRequest) ProtoMessage() {}
 
 func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[10]
+	mi := &file_assay_v1_testsets_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1194,7 @@ func (x *AddTestResultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsRequest.ProtoReflect.Descriptor instead.
 func (*AddTestResultsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AddTestResultsRequest) GetName() string {
@@ -1130,7 +1241,7 @@ type AddTestResultsResponse struct {
 
 func (x *AddTestResultsResponse) Reset() {
 	*x = AddTestResultsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1253,7 @@ func (x *AddTestResultsResponse) String() string {
 func (*AddTestResultsResponse) ProtoMessage() {}
 
 func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[11]
+	mi := &file_assay_v1_testsets_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1266,7 @@ func (x *AddTestResultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestResultsResponse.ProtoReflect.Descriptor instead.
 func (*AddTestResultsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddTestResultsResponse) GetAddition() *TestSetAddition {
@@ -1180,7 +1291,7 @@ type AddTestFilesRequest struct {
 
 func (x *AddTestFilesRequest) Reset() {
 	*x = AddTestFilesRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1303,7 @@ func (x *AddTestFilesRequest) String() string {
 func (*AddTestFilesRequest) ProtoMessage() {}
 
 func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[12]
+	mi := &file_assay_v1_testsets_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1316,7 @@ func (x *AddTestFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesRequest.ProtoReflect.Descriptor instead.
 func (*AddTestFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AddTestFilesRequest) GetMessage() isAddTestFilesRequest_Message {
@@ -1283,7 +1394,7 @@ type TestFilesHeader struct {
 
 func (x *TestFilesHeader) Reset() {
 	*x = TestFilesHeader{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1295,7 +1406,7 @@ func (x *TestFilesHeader) String() string {
 func (*TestFilesHeader) ProtoMessage() {}
 
 func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[13]
+	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1308,7 +1419,7 @@ func (x *TestFilesHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestFilesHeader.ProtoReflect.Descriptor instead.
 func (*TestFilesHeader) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TestFilesHeader) GetName() string {
@@ -1369,7 +1480,7 @@ type AddTestFilesResponse struct {
 
 func (x *AddTestFilesResponse) Reset() {
 	*x = AddTestFilesResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1381,7 +1492,7 @@ func (x *AddTestFilesResponse) String() string {
 func (*AddTestFilesResponse) ProtoMessage() {}
 
 func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[14]
+	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1394,7 +1505,7 @@ func (x *AddTestFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTestFilesResponse.ProtoReflect.Descriptor instead.
 func (*AddTestFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AddTestFilesResponse) GetAddition() *TestSetAddition {
@@ -1418,7 +1529,7 @@ type RemoveTestItemsRequest struct {
 
 func (x *RemoveTestItemsRequest) Reset() {
 	*x = RemoveTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1541,7 @@ func (x *RemoveTestItemsRequest) String() string {
 func (*RemoveTestItemsRequest) ProtoMessage() {}
 
 func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[15]
+	mi := &file_assay_v1_testsets_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1554,7 @@ func (x *RemoveTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveTestItemsRequest) GetName() string {
@@ -1483,7 +1594,7 @@ type RemoveTestItemsResponse struct {
 
 func (x *RemoveTestItemsResponse) Reset() {
 	*x = RemoveTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1606,7 @@ func (x *RemoveTestItemsResponse) String() string {
 func (*RemoveTestItemsResponse) ProtoMessage() {}
 
 func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[16]
+	mi := &file_assay_v1_testsets_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1619,7 @@ func (x *RemoveTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RemoveTestItemsResponse) GetRemoved() int32 {
@@ -1530,7 +1641,7 @@ type RemoveTestSetRequest struct {
 
 func (x *RemoveTestSetRequest) Reset() {
 	*x = RemoveTestSetRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1653,7 @@ func (x *RemoveTestSetRequest) String() string {
 func (*RemoveTestSetRequest) ProtoMessage() {}
 
 func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[17]
+	mi := &file_assay_v1_testsets_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1666,7 @@ func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetRequest.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveTestSetRequest) GetName() string {
@@ -1588,7 +1699,7 @@ type RemoveTestSetResponse struct {
 
 func (x *RemoveTestSetResponse) Reset() {
 	*x = RemoveTestSetResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +1711,7 @@ func (x *RemoveTestSetResponse) String() string {
 func (*RemoveTestSetResponse) ProtoMessage() {}
 
 func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[18]
+	mi := &file_assay_v1_testsets_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +1724,7 @@ func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTestSetResponse.ProtoReflect.Descriptor instead.
 func (*RemoveTestSetResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RemoveTestSetResponse) GetRemoved() int32 {
@@ -1651,13 +1762,17 @@ type UpdateTestItemsRequest struct {
 	// The classes of single objects, for a request that names one item. The image becomes bad if a class may not pass.
 	// It never becomes good by itself, because it may show further objects. Do not combine this with `truth`.
 	ObjectClasses []*ObjectClass `protobuf:"bytes,42,rep,name=object_classes,json=objectClasses,proto3" json:"object_classes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Replaces the boxes of the parts, for a request that names one item.
+	PartLabels *PartLabels `protobuf:"bytes,46,opt,name=part_labels,json=partLabels,proto3,oneof" json:"part_labels,omitempty"`
+	// Removes the boxes of the parts, so that no detector of parts learns the images.
+	ClearPartLabels bool `protobuf:"varint,47,opt,name=clear_part_labels,json=clearPartLabels,proto3" json:"clear_part_labels,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UpdateTestItemsRequest) Reset() {
 	*x = UpdateTestItemsRequest{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[19]
+	mi := &file_assay_v1_testsets_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1784,7 @@ func (x *UpdateTestItemsRequest) String() string {
 func (*UpdateTestItemsRequest) ProtoMessage() {}
 
 func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[19]
+	mi := &file_assay_v1_testsets_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1797,7 @@ func (x *UpdateTestItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateTestItemsRequest) GetName() string {
@@ -1769,6 +1884,20 @@ func (x *UpdateTestItemsRequest) GetObjectClasses() []*ObjectClass {
 	return nil
 }
 
+func (x *UpdateTestItemsRequest) GetPartLabels() *PartLabels {
+	if x != nil {
+		return x.PartLabels
+	}
+	return nil
+}
+
+func (x *UpdateTestItemsRequest) GetClearPartLabels() bool {
+	if x != nil {
+		return x.ClearPartLabels
+	}
+	return false
+}
+
 type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
@@ -1785,7 +1914,7 @@ type UpdateTestItemsResponse struct {
 
 func (x *UpdateTestItemsResponse) Reset() {
 	*x = UpdateTestItemsResponse{}
-	mi := &file_assay_v1_testsets_proto_msgTypes[20]
+	mi := &file_assay_v1_testsets_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1926,7 @@ func (x *UpdateTestItemsResponse) String() string {
 func (*UpdateTestItemsResponse) ProtoMessage() {}
 
 func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_testsets_proto_msgTypes[20]
+	mi := &file_assay_v1_testsets_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1939,7 @@ func (x *UpdateTestItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTestItemsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTestItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpdateTestItemsResponse) GetUpdated() int32 {
@@ -1856,7 +1985,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xf1\x04\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xbd\x05\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -1878,7 +2007,16 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x03use\x18\x11 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12.\n" +
 	"\aclasses\x18( \x03(\v2\x14.assay.v1.ClassLabelR\aclasses\x12?\n" +
 	"\x10proposed_classes\x18- \x03(\v2\x14.assay.v1.ClassLabelR\x0fproposedClasses\x12\x14\n" +
-	"\x05paths\x18< \x03(\tR\x05paths\"\xa1\x01\n" +
+	"\x05paths\x18< \x03(\tR\x05paths\x12:\n" +
+	"\vpart_labels\x18. \x01(\v2\x14.assay.v1.PartLabelsH\x00R\n" +
+	"partLabels\x88\x01\x01B\x0e\n" +
+	"\f_part_labels\"5\n" +
+	"\n" +
+	"PartLabels\x12'\n" +
+	"\x05boxes\x18\x01 \x03(\v2\x11.assay.v1.PartBoxR\x05boxes\"@\n" +
+	"\aPartBox\x12\x1f\n" +
+	"\x03box\x18\x01 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
+	"\x05class\x18\x02 \x01(\tR\x05class\"\xa1\x01\n" +
 	"\n" +
 	"ClassLabel\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12!\n" +
@@ -1952,7 +2090,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xe9\x03\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xe1\x04\n" +
 	"\x16UpdateTestItemsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
@@ -1965,10 +2103,14 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\ain_bulk\x18< \x01(\bR\x06inBulk\x12G\n" +
 	"\aclasses\x18( \x03(\v2-.assay.v1.UpdateTestItemsRequest.ClassesEntryR\aclasses\x12\x12\n" +
 	"\x04yaml\x18) \x01(\tR\x04yaml\x12<\n" +
-	"\x0eobject_classes\x18* \x03(\v2\x15.assay.v1.ObjectClassR\robjectClasses\x1a:\n" +
+	"\x0eobject_classes\x18* \x03(\v2\x15.assay.v1.ObjectClassR\robjectClasses\x12:\n" +
+	"\vpart_labels\x18. \x01(\v2\x14.assay.v1.PartLabelsH\x00R\n" +
+	"partLabels\x88\x01\x01\x12*\n" +
+	"\x11clear_part_labels\x18/ \x01(\bR\x0fclearPartLabels\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xdd\x01\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x0e\n" +
+	"\f_part_labels\"\xdd\x01\n" +
 	"\x17UpdateTestItemsResponse\x12\x18\n" +
 	"\aupdated\x18\x01 \x01(\x05R\aupdated\x12\x19\n" +
 	"\bleft_out\x18\x02 \x03(\tR\aleftOut\x12O\n" +
@@ -2011,89 +2153,95 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
 	(ImageUse)(0),                   // 1: assay.v1.ImageUse
 	(*TestCounts)(nil),              // 2: assay.v1.TestCounts
 	(*TestSet)(nil),                 // 3: assay.v1.TestSet
 	(*TestItem)(nil),                // 4: assay.v1.TestItem
-	(*ClassLabel)(nil),              // 5: assay.v1.ClassLabel
-	(*ObjectClass)(nil),             // 6: assay.v1.ObjectClass
-	(*ListTestSetsRequest)(nil),     // 7: assay.v1.ListTestSetsRequest
-	(*ListTestSetsResponse)(nil),    // 8: assay.v1.ListTestSetsResponse
-	(*GetTestSetRequest)(nil),       // 9: assay.v1.GetTestSetRequest
-	(*GetTestSetResponse)(nil),      // 10: assay.v1.GetTestSetResponse
-	(*TestSetAddition)(nil),         // 11: assay.v1.TestSetAddition
-	(*AddTestResultsRequest)(nil),   // 12: assay.v1.AddTestResultsRequest
-	(*AddTestResultsResponse)(nil),  // 13: assay.v1.AddTestResultsResponse
-	(*AddTestFilesRequest)(nil),     // 14: assay.v1.AddTestFilesRequest
-	(*TestFilesHeader)(nil),         // 15: assay.v1.TestFilesHeader
-	(*AddTestFilesResponse)(nil),    // 16: assay.v1.AddTestFilesResponse
-	(*RemoveTestItemsRequest)(nil),  // 17: assay.v1.RemoveTestItemsRequest
-	(*RemoveTestItemsResponse)(nil), // 18: assay.v1.RemoveTestItemsResponse
-	(*RemoveTestSetRequest)(nil),    // 19: assay.v1.RemoveTestSetRequest
-	(*RemoveTestSetResponse)(nil),   // 20: assay.v1.RemoveTestSetResponse
-	(*UpdateTestItemsRequest)(nil),  // 21: assay.v1.UpdateTestItemsRequest
-	(*UpdateTestItemsResponse)(nil), // 22: assay.v1.UpdateTestItemsResponse
-	nil,                             // 23: assay.v1.UpdateTestItemsRequest.ClassesEntry
-	nil,                             // 24: assay.v1.UpdateTestItemsResponse.NotPassedEntry
-	(*FrameKey)(nil),                // 25: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 26: assay.v1.ImageInfo
-	(*Box)(nil),                     // 27: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 28: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 29: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 30: assay.v1.LabelledFile
-	(Truth)(0),                      // 31: assay.v1.Truth
+	(*PartLabels)(nil),              // 5: assay.v1.PartLabels
+	(*PartBox)(nil),                 // 6: assay.v1.PartBox
+	(*ClassLabel)(nil),              // 7: assay.v1.ClassLabel
+	(*ObjectClass)(nil),             // 8: assay.v1.ObjectClass
+	(*ListTestSetsRequest)(nil),     // 9: assay.v1.ListTestSetsRequest
+	(*ListTestSetsResponse)(nil),    // 10: assay.v1.ListTestSetsResponse
+	(*GetTestSetRequest)(nil),       // 11: assay.v1.GetTestSetRequest
+	(*GetTestSetResponse)(nil),      // 12: assay.v1.GetTestSetResponse
+	(*TestSetAddition)(nil),         // 13: assay.v1.TestSetAddition
+	(*AddTestResultsRequest)(nil),   // 14: assay.v1.AddTestResultsRequest
+	(*AddTestResultsResponse)(nil),  // 15: assay.v1.AddTestResultsResponse
+	(*AddTestFilesRequest)(nil),     // 16: assay.v1.AddTestFilesRequest
+	(*TestFilesHeader)(nil),         // 17: assay.v1.TestFilesHeader
+	(*AddTestFilesResponse)(nil),    // 18: assay.v1.AddTestFilesResponse
+	(*RemoveTestItemsRequest)(nil),  // 19: assay.v1.RemoveTestItemsRequest
+	(*RemoveTestItemsResponse)(nil), // 20: assay.v1.RemoveTestItemsResponse
+	(*RemoveTestSetRequest)(nil),    // 21: assay.v1.RemoveTestSetRequest
+	(*RemoveTestSetResponse)(nil),   // 22: assay.v1.RemoveTestSetResponse
+	(*UpdateTestItemsRequest)(nil),  // 23: assay.v1.UpdateTestItemsRequest
+	(*UpdateTestItemsResponse)(nil), // 24: assay.v1.UpdateTestItemsResponse
+	nil,                             // 25: assay.v1.UpdateTestItemsRequest.ClassesEntry
+	nil,                             // 26: assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	(*FrameKey)(nil),                // 27: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 28: assay.v1.ImageInfo
+	(*Box)(nil),                     // 29: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 30: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 31: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 32: assay.v1.LabelledFile
+	(Truth)(0),                      // 33: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
 	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	25, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	26, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	27, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	28, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	27, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	28, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	29, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	30, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
-	5,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
-	5,  // 9: assay.v1.TestItem.proposed_classes:type_name -> assay.v1.ClassLabel
-	27, // 10: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
-	27, // 11: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
-	3,  // 12: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
-	3,  // 13: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
-	4,  // 14: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
-	3,  // 15: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	29, // 16: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	11, // 17: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
-	15, // 18: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	30, // 19: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
-	1,  // 20: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
-	11, // 21: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	31, // 22: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
-	1,  // 23: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	27, // 24: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
-	23, // 25: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
-	6,  // 26: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
-	24, // 27: assay.v1.UpdateTestItemsResponse.not_passed:type_name -> assay.v1.UpdateTestItemsResponse.NotPassedEntry
-	7,  // 28: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	9,  // 29: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	12, // 30: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	14, // 31: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	17, // 32: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	19, // 33: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	21, // 34: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	8,  // 35: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	10, // 36: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	13, // 37: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	16, // 38: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	18, // 39: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	20, // 40: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	22, // 41: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	35, // [35:42] is the sub-list for method output_type
-	28, // [28:35] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	7,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
+	7,  // 9: assay.v1.TestItem.proposed_classes:type_name -> assay.v1.ClassLabel
+	5,  // 10: assay.v1.TestItem.part_labels:type_name -> assay.v1.PartLabels
+	6,  // 11: assay.v1.PartLabels.boxes:type_name -> assay.v1.PartBox
+	29, // 12: assay.v1.PartBox.box:type_name -> assay.v1.Box
+	29, // 13: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	29, // 14: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
+	3,  // 15: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
+	3,  // 16: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
+	4,  // 17: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
+	3,  // 18: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
+	31, // 19: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	13, // 20: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
+	17, // 21: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
+	32, // 22: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	1,  // 23: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
+	13, // 24: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
+	33, // 25: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	1,  // 26: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
+	29, // 27: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	25, // 28: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
+	8,  // 29: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
+	5,  // 30: assay.v1.UpdateTestItemsRequest.part_labels:type_name -> assay.v1.PartLabels
+	26, // 31: assay.v1.UpdateTestItemsResponse.not_passed:type_name -> assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	9,  // 32: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	11, // 33: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	14, // 34: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	16, // 35: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	19, // 36: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	21, // 37: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	23, // 38: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	10, // 39: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	12, // 40: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	15, // 41: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	18, // 42: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	20, // 43: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	22, // 44: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	24, // 45: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	39, // [39:46] is the sub-list for method output_type
+	32, // [32:39] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -2106,18 +2254,20 @@ func file_assay_v1_testsets_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_testsets_proto_msgTypes[12].OneofWrappers = []any{
+	file_assay_v1_testsets_proto_msgTypes[2].OneofWrappers = []any{}
+	file_assay_v1_testsets_proto_msgTypes[14].OneofWrappers = []any{
 		(*AddTestFilesRequest_Header)(nil),
 		(*AddTestFilesRequest_File)(nil),
 		(*AddTestFilesRequest_Chunk)(nil),
 	}
+	file_assay_v1_testsets_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

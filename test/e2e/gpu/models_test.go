@@ -91,6 +91,29 @@ func compareSelectingModel(t *testing.T, grade, size string) {
 	})
 }
 
+// A taught detector chooses local maxima and best classes, and a GPU may decide a near tie the other way. Its golden set
+// must survive that, or the GPU would refuse the model.
+func TestTaughtDetectorPassesItsGoldenSet(t *testing.T) {
+	for _, name := range []string{"bottles", "screws"} {
+		t.Run(name, func(t *testing.T) {
+			images := filepath.Join(testenv.DataDir(t), "boxes", name, "train")
+			if _, err := os.Stat(images); err != nil {
+				t.Skipf("%s is NOT tested, because its images are not here: set INSPECTION_DATA (%v)", name, err)
+			}
+			teacher := testutil.NewEmptyChildNode(t).Start()
+			teacher.Teach("--detect", "--name", name, images)
+			taught := teacher.DownloadModels(name)
+			teacher.Stop()
+			newLine(t, func(n *testutil.Node) []part {
+				copyModel(n, taught, name)
+				writeRecipe(n, name, `{"*": {reject_at: 0.5}}`)
+				image := testutil.ReadFile(t, filepath.Join(images, "000.jpg"))
+				return []part{newPart(name, false, inspection.FormatJPEG, image)}
+			}).start().judgeOn(gpu)
+		})
+	}
+}
+
 func TestYOLOXGivesTheVerdictsOfTheCPU(t *testing.T) {
 	const name = "yolox-nano"
 	data := testenv.DataDir(t)

@@ -9,6 +9,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   TOO_BRIGHT: 'Image too bright',
   LOW_CONTRAST: 'Too little contrast',
   BLURRED: 'Image blurred',
+  NOISY: 'Image noisy',
   SHIFTED: 'Part shifted too far',
   UNKNOWN_VIEW: 'Unknown view',
   NOT_LOCATED: 'Part not located',

@@ -7,6 +7,7 @@ export const causes: typeof en = {
   TOO_BRIGHT: '图像过亮',
   LOW_CONTRAST: '对比度过低',
   BLURRED: '图像模糊',
+  NOISY: '图像噪声过大',
   SHIFTED: '工件偏移过大',
   UNKNOWN_VIEW: '未知视图',
   NOT_LOCATED: '未定位到工件',

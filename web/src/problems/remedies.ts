@@ -112,6 +112,7 @@ const remedies: Partial<Record<Code, Place>> = {
   TOO_BRIGHT: 'station',
   LOW_CONTRAST: 'station',
   BLURRED: 'station',
+  NOISY: 'station',
   SHIFTED: 'station',
   UNKNOWN_VIEW: 'station',
   NOT_LOCATED: 'station',

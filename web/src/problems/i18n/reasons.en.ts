@@ -12,6 +12,8 @@ export const reasons = {
     `The image is too bright: brightness ${p.value}, limit ${p.limit}. Check the lamp and the exposure.`,
   LOW_CONTRAST: (p: Params) =>
     `The image is too flat: contrast ${p.value}, limit ${p.limit}. Check that the part is there and the lens is clear.`,
+  NOISY: (p: Params) =>
+    `The image is noise: its sharpness is ${p.value}, and the limit is ${p.limit}. Check the camera’s gain and its cable.`,
   BLURRED: (p: Params) =>
     `The image is blurred: sharpness ${p.value}, limit ${p.limit}. Clean the lens, and check the focus.`,
   SHIFTED: (p: Params) =>

@@ -7,6 +7,7 @@ export const reasons: typeof en = {
   TOO_BRIGHT: (p) => `图像过亮：亮度 ${p.value}，限值 ${p.limit}。请检查光源和曝光。`,
   LOW_CONTRAST: (p) =>
     `图像对比度过低：对比度 ${p.value}，限值 ${p.limit}。请确认工件在位且镜头未被遮挡。`,
+  NOISY: (p) => `图像噪声过大：清晰度 ${p.value}，限值 ${p.limit}。请检查相机的增益和线缆。`,
   BLURRED: (p) => `图像模糊：清晰度 ${p.value}，限值 ${p.limit}。请清洁镜头并检查对焦。`,
   SHIFTED: (p) => `工件偏移 ${p.value} px，限值为 ${p.limit} px。请检查夹具和触发。`,
   UNKNOWN_VIEW: (p) => `产品没有针对视图“${p.view}”的检查项。请更正相机的视图，或添加检查项。`,

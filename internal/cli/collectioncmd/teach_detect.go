@@ -1,0 +1,279 @@
+package collectioncmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"image"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/upload"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach/layout"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// detectorRecipe is the first recipe of a taught detector. Teaching adds the counts and the image limits.
+const detectorRecipe = `# The recipe of a taught detector. docs/reference/recipe.md explains each line.
+name: %q
+image:
+  size: %s
+  refuse_repeated: true
+%sreport_at: 0.1
+max_candidates: %d
+budget: %s
+fallback: REVIEW
+keep: {pass: 1/100}
+spot_check: ` + inspection.TaughtSpotCheck + "\n"
+
+// These are the checks in detectorRecipe for each use.
+const (
+	countChecks   = "model: %q\ndetector: count\nclasses:\n  \"*\": {ignore: true}\n"
+	defectsChecks = "model: %q\ndetector: defects\nclasses:\n  \"*\": {review_at: %g, reject_at: %g}\n"
+	finderChecks  = `regions:
+  - {name: objects, tool: objects, box: [0, 0, %[2]d, %[3]d]}
+  - {name: surface, tool: surface, each: {of: objects, max: %[4]d, margin_px: %[5]d}}
+tools:
+  objects: {model: "%[1]s-objects", detector: finder, classes: {"*": {ignore: true}}}
+  surface: {model: "%[1]s-surface", classes: {"*": {review_at: 0.5}}}
+`
+)
+
+// checkDetectFlags refuses the flags that contradict --detect, or that need it.
+func (t *teaching) checkDetectFlags() error {
+	switch {
+	case !t.detect && (t.defects || t.finder):
+		return fmt.Errorf("%w: --defects and --finder say what a detector is for: add --detect", usage.Err)
+	case t.detect && t.classes, t.defects && t.finder:
+		return fmt.Errorf("%w: --classes, --defects and --finder teach different things: give only one", usage.Err)
+	}
+	return nil
+}
+
+// detectorTools returns one tool for each taught detector of the recipe that --detect can mean.
+func (t *teaching) detectorTools() (tools []string) {
+	seen := map[string]bool{}
+	for _, name := range t.recipe.ModelTools() {
+		tool := t.recipe.Tool(name)
+		isMeant := len(t.tools) == 0 || slices.Contains(t.tools, name)
+		if isMeant && tool.Detector != "" && !seen[tool.Model.Name] && !(t.defects && tool.Detector.LearnsParts()) {
+			seen[tool.Model.Name] = true
+			tools = append(tools, name)
+		}
+	}
+	// The boxes are parts unless the flag says otherwise, or unless the recipe has only detectors of defects.
+	findsDefects := func(name string) bool { return t.recipe.Tool(name).Detector == inspection.DetectorDefects }
+	if parts := slices.DeleteFunc(slices.Clone(tools), findsDefects); len(parts) > 0 {
+		return parts
+	}
+	return tools
+}
+
+// detectsOnlyParts reports whether every model of the recipe is a taught detector of parts.
+func (t *teaching) detectsOnlyParts() bool {
+	isOther := func(name string) bool { return !t.recipe.Tool(name).Detector.LearnsParts() }
+	return t.recipe != nil && len(t.recipe.ModelTools()) > 0 && !slices.ContainsFunc(t.recipe.ModelTools(), isOther)
+}
+
+// toolsWithDetectors returns the tools that --detect teaches. The detectors come first. If the node does not have the
+// recipe yet, its other models follow, because they check the objects that the detectors find.
+func (t *teaching) toolsWithDetectors(others []string) []string {
+	detectors := t.detectorTools()
+	isDetector := func(name string) bool { return slices.Contains(detectors, name) }
+	return append(detectors, slices.DeleteFunc(others, isDetector)...)
+}
+
+// detectorUse returns what the boxes of --detect are for.
+func (t *teaching) detectorUse() (inspection.DetectorUse, error) {
+	switch {
+	case t.recipe != nil:
+		return t.recipe.Tool(t.detectorTools()[0]).Detector, nil
+	case t.defects:
+		return inspection.DetectorDefects, nil
+	case t.finder && len(t.labels.Good) == 0:
+		return "", fmt.Errorf("%w: a finder hands its objects to a surface check, which needs good parts: "+
+			"name a folder of images with only good objects with --good", usage.Err)
+	case t.finder:
+		return inspection.DetectorFinder, nil
+	}
+	return inspection.DetectorCount, nil
+}
+
+// addForDetector adds the images of --detect to the collection, and writes the recipe of a new product. The paths have
+// the boxes. For a detector of parts, --good and --bad name further images, from which the other checks learn.
+func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload.File, error) {
+	use, err := t.detectorUse()
+	if err != nil {
+		return nil, err
+	}
+	var boxed, labelled layout.Set
+	if use.LearnsParts() {
+		boxed, err = readParts(paths)
+		if err == nil && t.labels.AreGiven() {
+			labelled, err = t.labels.Read(layout.Request{Recursive: t.recursive})
+		}
+	} else {
+		labelled, err = t.labels.Read(layout.Request{Paths: paths, Recursive: t.recursive})
+	}
+	if err == nil && t.recipe == nil {
+		err = t.writeDetectorRecipe(use, slices.Concat(boxed.Images, labelled.Images))
+	}
+	if err != nil {
+		return nil, err
+	}
+	var files, parts []upload.File
+	if len(labelled.Images) > 0 {
+		if files, err = t.addLabelled(ctx, labelled); err != nil {
+			return nil, err
+		}
+	}
+	if len(boxed.Images) > 0 {
+		printBoxes(t.remarks, boxed)
+		parts, err = t.addParts(ctx, boxed)
+	}
+	return append(files, parts...), err
+}
+
+// readParts reads images in which every part has a box. It refuses the boxes that the node would refuse, so that
+// nothing is added then.
+func readParts(paths []string) (layout.Set, error) {
+	if len(paths) == 0 {
+		return layout.Set{}, nil
+	}
+	set, err := layout.Read(layout.Disk{}, paths...)
+	if err != nil {
+		return set, upload.AsUsage(err)
+	}
+	if n := len(set.Classes()); n == 0 {
+		return set, fmt.Errorf("%w: no image has a box, so nothing was added: give a folder with a COCO file or "+
+			"YOLO's labels/, or mark the parts on the product's page", usage.Err)
+	} else if n > inspection.MaxDetectorClasses {
+		return set, fmt.Errorf("%w: the boxes have %d classes, so nothing was added: join classes until there are "+
+			"at most %d", usage.Err, n, inspection.MaxDetectorClasses)
+	}
+	for _, im := range set.Images {
+		if err := partsOf(im).Validate(); err != nil {
+			return set, fmt.Errorf("%s: %w", im.Name, upload.AsUsage(err))
+		}
+	}
+	return set, nil
+}
+
+func partsOf(im layout.Image) *inspection.PartLabels {
+	labels := &inspection.PartLabels{}
+	for _, b := range im.Boxes {
+		labels.Boxes = append(labels.Boxes, inspection.PartBox{Box: b.Box, Class: cmp.Or(b.Class, "part")})
+	}
+	return labels
+}
+
+// printBoxes says what the boxes are taken for, because the same files could also mark defects.
+func printBoxes(out io.Writer, set layout.Set) {
+	counts := map[string]int32{}
+	reserved := 0
+	for _, im := range set.Images {
+		if im.Reserved {
+			reserved++
+		}
+		for _, part := range partsOf(im).Boxes {
+			counts[part.Class]++
+		}
+	}
+	fmt.Fprintf(out, "The boxes of %d images are parts: %s. If they mark defects, add --defects.\n",
+		len(set.Images), listCounts(counts))
+	if reserved > 0 {
+		fmt.Fprintf(out, "Of these images, %d are reserved for testing.\n", reserved)
+	}
+}
+
+// listCounts returns a text such as "12 bolt, 30 washer".
+func listCounts(counts map[string]int32) string {
+	var entries []string
+	for _, class := range slices.Sorted(maps.Keys(counts)) {
+		entries = append(entries, fmt.Sprint(counts[class], " ", cli.OneLine(class)))
+	}
+	return strings.Join(entries, ", ")
+}
+
+// addParts adds images that are neither good nor bad, and gives them the boxes of their parts.
+func (t *teaching) addParts(ctx context.Context, set layout.Set) ([]upload.File, error) {
+	uploaded, _, err := t.upload(ctx, set, true)
+	for i := 0; err == nil && i < len(uploaded); i++ {
+		labels := &assayv1.PartLabels{}
+		for _, part := range partsOf(uploaded[i].Image).Boxes {
+			labels.Boxes = append(labels.Boxes, &assayv1.PartBox{Box: proto.FromBox(part.Box), Class: part.Class})
+		}
+		_, err = t.update(ctx, &assayv1.UpdateTestItemsRequest{Items: []string{uploaded[i].Item}, PartLabels: labels})
+	}
+	return uploaded, err
+}
+
+// writeDetectorRecipe makes the request teach a new product with a detector on the whole image.
+func (t *teaching) writeDetectorRecipe(use inspection.DetectorUse, images []layout.Image) error {
+	sizes := map[image.Point]int{}
+	var usual image.Point
+	most, longest := 0, 0.0
+	for _, im := range images {
+		if size, err := (layout.Disk{}).Size(im.Path); err == nil { // The upload reports an unreadable file.
+			if sizes[size]++; sizes[size] > sizes[usual] {
+				usual = size
+			}
+		}
+		most = max(most, len(im.Boxes))
+		for _, b := range im.Boxes {
+			longest = max(longest, b.W(), b.H())
+		}
+	}
+	name := t.req.GetRecipe()
+	size := fmt.Sprintf("[%d, %d]", usual.X, usual.Y)
+	if len(sizes) != 1 && use != inspection.DetectorFinder { // A finder's region needs one size.
+		size = "any"
+	}
+	checks := map[inspection.DetectorUse]string{
+		inspection.DetectorCount:   fmt.Sprintf(countChecks, name),
+		inspection.DetectorDefects: fmt.Sprintf(defectsChecks, name, inspection.DoubtfulScore, inspection.FoundScore),
+		inspection.DetectorFinder: fmt.Sprintf(finderChecks, name, usual.X, usual.Y,
+			min(max(2*most, 10), inspection.MaxObjects), max(int(longest/20), 2)),
+	}[use]
+	budget := cmp.Or(t.cycleTime, 2*time.Second)
+	text := fmt.Appendf(nil, detectorRecipe, name, size, checks, inspection.MaxPartBoxes, budget)
+	r, err := recipe.Parse("the new recipe", text, nil)
+	if err == nil {
+		t.teachRecipe(r, text)
+	}
+	return err
+}
+
+// printDetector reports the test of a detector, and the counts that its recipe has got.
+func printDetector(out io.Writer, r *assayv1.DetectorReport) {
+	fmt.Fprintf(out, "It has learned %d images with these boxes: %s.\n", r.GetImages(), listCounts(r.GetClasses()))
+	var objects, missed, extra, wrong int
+	images := map[string]bool{}
+	for _, h := range r.GetHeldOut() {
+		images[h.GetItem()] = true
+		objects += int(h.GetObjects())
+		missed += len(h.GetMissed())
+		extra += len(h.GetExtra())
+		wrong += len(h.GetWrongClass())
+	}
+	if len(images) > 0 {
+		fmt.Fprintf(out, "Held-out images: %d. In these it found %d of %d objects. Extra boxes: %d. Wrong class: %d.\n",
+			len(images), objects-missed, objects, extra, wrong)
+	}
+	if extra > 0 {
+		fmt.Fprintln(out, "An extra box may show an object whose label is missing. "+
+			"Teach on the product's page to see these boxes, or add --json.")
+	}
+	if counts := r.GetNewCounts(); len(counts) > 0 {
+		fmt.Fprintf(out, "The recipe expects exactly %s, as most of the images show. "+
+			"Change that under expect, or on the product's page.\n", listCounts(counts))
+	}
+}
