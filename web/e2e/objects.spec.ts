@@ -97,6 +97,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
 
   await test.step('the card finds the wheels, and asks what to check', async () => {
     await beginProduct(page, 'wheels', good[0], /^Several parts/)
+    await review.button('Find by contrast instead').click()
     await expect(panel(page)).toContainText('The image shows 3 whole objects.')
     await expect(marks(page, 'object')).toHaveCount(3)
     await expect(review.button('Save'), 'nothing checks the wheels yet').toBeDisabled()
@@ -186,6 +187,7 @@ test('objects get their classes on a sheet of crops, with one key each', async (
 
   await Journey.start(page, node.url)
   await beginProduct(page, 'snacks', files[0], /^Several parts/)
+  await review.button('Find by contrast instead').click()
   await review.button(/^Which kind/).click()
   await review.button('Classes and examples').click()
   for (const name of kinds) {

@@ -19,7 +19,8 @@ import { watchResults } from './stream.ts'
 export type ReviewRecipe = Pick<
   Recipe,
   'references' | 'classes' | 'sort' | 'pxPerMm' | 'noun' | 'tools' | 'regions'
->
+> &
+  Partial<Pick<Recipe, 'ref' | 'hasDetector'>>
 
 export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'
 

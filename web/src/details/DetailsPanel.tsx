@@ -28,6 +28,7 @@ import { Fold } from '../ui/Fold.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { locatedPose } from '../viewer/pose.ts'
 import type { ClassRule, Result } from '../wire.gen.ts'
+import { CollectButton } from './CollectButton.tsx'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
 import { causeOf, explainClean, explainVerdict } from './explanation.ts'
@@ -77,6 +78,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       <Repairs key={item.id} item={item} />
       {needsWholeDecision && !isUnmeasured && <StatusHint>{t.stillOpen}</StatusHint>}
       <PartSection result={item.result} />
+      <CollectButton key={`collect ${item.id}`} item={item} />
       <RegionList item={item} />
       <VerdictSection item={item} />
       <Comparisons item={item} box={defect?.box} />

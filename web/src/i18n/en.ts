@@ -350,6 +350,8 @@ export const en = (part: string) => ({
     'Spot check: the model passed this part, and it was not held. Is it good (⇧F) or bad (⇧D)?',
   minimap: `Overview of the ${part}: click to move the view`,
   helpMissed: 'Draw a defect that was missed',
+  collect: 'Wrong boxes? Keep this image for teaching',
+  collected: 'The image is kept. Correct its boxes in the product’s check, and teach again.',
   stillOpen: `All defects are decided, but the ${part} was also stopped for another reason. Judge it as a whole.`,
   notePrompt: 'A note for the next decision',
   noteHint: 'Enter saves it. Esc cancels.',

@@ -330,6 +330,8 @@ export const zh = (part: string): Texts => ({
   spotCheckHint: '抽检：模型判定此工件合格，工件未被拦下。它是良品（⇧F）还是不良品（⇧D）？',
   minimap: '缩略图：点按即可查看该处',
   helpMissed: '框出漏检的缺陷',
+  collect: '方框有误？保留此图像用于示教',
+  collected: '图像已保留。请在产品的检查中修正方框，然后重新示教。',
   stillOpen: `缺陷均已判定，但此${part}还因其他原因被拦下。请作整体判定。`,
   notePrompt: '给下一次判定的备注',
   noteHint: '按回车保存，按 Esc 取消。',

@@ -264,7 +264,7 @@ function toCalledDefect(
   }
 }
 
-const judgementOfTools = (result: wire.Result) =>
+export const judgementOfTools = (result: wire.Result) =>
   result.judgements.find((j) => counts(j) && j.regions.length > 0)
 
 /** What tools found in their regions. It is empty for a recipe without tools. */

@@ -1,5 +1,6 @@
 import { useApp } from '../app/context.ts'
-import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
+import { judgementOfTools, parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
+import { detectedParts } from './detectedParts.ts'
 import { FoundEdges } from './FoundEdges.tsx'
 import { imageToPane } from './geometry.ts'
 import { identity, poseOf, toFrame } from './pose.ts'
@@ -45,6 +46,15 @@ export function RegionOverlay({ item, viewport }: { item: ReviewItem; viewport: 
         <g key={i} data-testid="passed-object">
           <rect {...rect} className="halo" />
           <rect {...rect} className="region verdict-PASS" />
+        </g>
+      ))}
+      {detectedParts(judgementOfTools(item.result)!).map(({ box, verdict }, i) => (
+        <g key={i} data-testid="counted-part">
+          <rect {...imageToPane(transform, box, paneSize)} className="halo" />
+          <rect
+            {...imageToPane(transform, box, paneSize)}
+            className={`region verdict-${verdict}`}
+          />
         </g>
       ))}
       <FoundEdges regions={checked} viewport={viewport} />

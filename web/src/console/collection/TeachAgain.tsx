@@ -3,6 +3,7 @@ import { apiURL, call, longCall } from '../../api/routes.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { CollectionSummary, Recipe, TeachCollectionResponse } from '../../wire.gen.ts'
+import { DetectorResult } from '../products/editor/tools/detector/DetectorResult.tsx'
 import { ClassResult, otherNotes } from '../products/editor/tools/sort/ClassResult.tsx'
 import { Reason } from '../products/try/TryResult.tsx'
 import { texts as teachTexts } from '../teach/i18n/index.ts'
@@ -137,6 +138,17 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
             onOpen={(examples) =>
               open(
                 entries.filter(({ item }) => examples.some((it) => it.item === item.id)),
+                0,
+              )
+            }
+          />
+        )}
+        {taught?.detector && taught.draft === draft && (
+          <DetectorResult
+            taught={taught}
+            onOpen={(ids) =>
+              open(
+                entries.filter(({ item }) => ids.includes(item.id)),
                 0,
               )
             }

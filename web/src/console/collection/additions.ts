@@ -3,7 +3,7 @@
 import { useSyncExternalStore } from 'react'
 import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
-import type { ClassLabel, TestItem } from '../../wire.gen.ts'
+import type { ClassLabel, TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
 import type { FrameFacts, TestImage } from '../products/try/api.ts'
 import { actions, isForTeaching, labelOf, type ActionName } from './images.ts'
 
@@ -13,6 +13,8 @@ export interface Addition {
   item: TestItem
   /** The recipe as it was when the item got its classes. */
   yaml?: string
+  /** Gives the image its boxes once it has joined. */
+  change?: UpdateTestItemsRequest
   /** The value of Additions.uploads once the image had joined. */
   joinedAt?: number
 }
@@ -58,8 +60,9 @@ function warnOfPendingUploads(event: Event) {
 }
 
 /** A camera's frame joins only with a label, because it may have been taken just to try an exposure. */
-export const isDue = ({ image, item, joinedAt }: Addition) =>
-  !joinedAt && ('file' in image || labelOf(item) !== 'unlabelled' || item.classes.length > 0)
+export const isDue = ({ image, item, change, joinedAt }: Addition) =>
+  !joinedAt &&
+  ('file' in image || Boolean(change) || labelOf(item) !== 'unlabelled' || item.classes.length > 0)
 
 export function addImages(product: string, images: TestImage[], facts: FrameFacts): void {
   const { view = '', reference = '' } = facts
@@ -79,9 +82,9 @@ export function addImages(product: string, images: TestImage[], facts: FrameFact
 export function changeImages(product: string, images: object[], action: ActionName): void {
   const { change, appliesTo } = actions[action]
   const kind = action === 'bad' ? 'TEST_KIND_DEFECT' : 'TEST_KIND_GOOD'
-  const changed = ({ image, item, yaml }: Addition): Addition[] => {
+  const changed = ({ item, joinedAt: _, ...rest }: Addition): Addition[] => {
     if (!change) return []
-    return [{ image, yaml, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
+    return [{ ...rest, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
   }
   update(product, ({ all }) => ({
     all: all.flatMap((it) => (images.includes(it.image) && appliesTo(it.item) ? changed(it) : it)),
@@ -118,6 +121,23 @@ export function setClasses(
   update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
 }
 
+/** Gives boxes to an image that has not joined the collection yet. `labels` is what `change` will make of its item. */
+export function setLabels(
+  product: string,
+  image: object,
+  labels: Partial<TestItem>,
+  change: UpdateTestItemsRequest,
+): void {
+  // The label and the use follow from the item, which a person may still change in the filmstrip.
+  const { partLabels, boxes, setBoxes } = change
+  const changed = (it: Addition): Addition => ({
+    ...it,
+    item: { ...it.item, ...labels },
+    change: { ...it.change, ...(setBoxes ? { boxes, setBoxes } : { partLabels }) },
+  })
+  update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
+}
+
 /** The classes as a request states them. */
 const numbersOf = (classes: ClassLabel[]) => ({
   classes: Object.fromEntries(classes.flatMap((it) => (it.object ? [] : [[it.region, it.number]]))),
@@ -131,8 +151,9 @@ export const forgetImages = (product: string) => update(product, () => ({ all: [
 
 /** The first of the images, and the files that can share its request. */
 function nextBatch([first, ...rest]: Addition[]): Addition[] {
-  // A request with the classes of objects may name only one item.
-  if (!('file' in first.image) || first.item.classes.some((it) => it.object)) return [first]
+  // A request with the boxes or classes of objects may name only one item.
+  if (!('file' in first.image) || first.change || first.item.classes.some((it) => it.object))
+    return [first]
   let bytes = first.image.file.size
   const alike = rest.filter(({ image, item }) => {
     if (!('file' in image) || JSON.stringify(item) !== JSON.stringify(first.item)) return false
@@ -143,13 +164,13 @@ function nextBatch([first, ...rest]: Addition[]): Addition[] {
 }
 
 async function send(name: string, batch: Addition[], by: string) {
-  const [{ item, yaml }] = batch
+  const [{ item, yaml, change }] = batch
   const added = await sendImages(name, batch, by)
   const items = added.items.filter(Boolean)
-  if (item.classes.length === 0 || items.length === 0) return added
+  if ((item.classes.length === 0 && !change) || items.length === 0) return added
   const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
     path: { name },
-    body: { items, ...numbersOf(item.classes), yaml, by },
+    body: { items, ...numbersOf(item.classes), ...change, yaml, by },
   })
   return { items: added.items, rejected: [...added.rejected, ...leftOut] }
 }

@@ -8,7 +8,7 @@ import { texts as printTexts } from './tools/text/i18n/index.ts'
 /** The name of a card. */
 export type CheckKind = string
 
-export const CardPicture = ({ picture }: { picture: Record<string, string | undefined> }) => (
+export const CardPicture = ({ picture = {} }: { picture?: Record<string, string | undefined> }) => (
   <svg className="card-picture" viewBox="0 0 96 56" aria-hidden="true">
     {Object.entries(picture).map(([role, path]) => (
       <path key={role} data-role={role} d={path} />
@@ -30,18 +30,20 @@ export function CheckCards({
     kind === 'print' && loaded && !installed ? printTexts[language].notInstalled : undefined
   return (
     <div className="check-cards">
-      {cardsIn(language).map(({ name, kind, picture, title, example }) => (
-        <button
-          key={name}
-          type="button"
-          disabled={kind in unavailable}
-          onClick={() => onChosen(name)}
-        >
-          <CardPicture picture={picture} />
-          <b>{title}</b>{' '}
-          <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
-        </button>
-      ))}
+      {cardsIn(language)
+        .filter(({ picture }) => picture)
+        .map(({ name, kind, picture, title, example }) => (
+          <button
+            key={name}
+            type="button"
+            disabled={kind in unavailable}
+            onClick={() => onChosen(name)}
+          >
+            <CardPicture picture={picture} />
+            <b>{title}</b>{' '}
+            <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
+          </button>
+        ))}
     </div>
   )
 }

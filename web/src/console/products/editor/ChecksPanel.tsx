@@ -114,7 +114,7 @@ function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
 function Check({ bench }: { bench: Bench }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { recipe, readOnly, template, tried, response, changeText } = useEditing()
+  const { recipe, readOnly, template, tried, response, missing, changeText } = useEditing()
   const { selected, tool, checks } = bench
   const path = toolPath(tool)
   const settings = valueAt(recipe, path) as Recipe
@@ -165,7 +165,7 @@ function Check({ bench }: { bench: Bench }) {
               )}
             </LimitBar>
           ))}
-          {!isModel && values!.some(hasLimits) && <MissingValues />}
+          {!isModel && kind?.name !== 'detector' && values!.some(hasLimits) && <MissingValues />}
         </Findings>
       )}
       {checks.retaken.error && (
@@ -176,7 +176,9 @@ function Check({ bench }: { bench: Bench }) {
       {questions.length > 0 && <Questions bench={bench} questions={questions} />}
       <fieldset disabled={readOnly} hidden={questions.length > 0}>
         {selected && mayRepeat && showsGrid && <Repeat bench={bench} shape={selected} />}
-        {isIdleFinder && <ObjectQuestion bench={bench} />}
+        {isIdleFinder && !missing.includes(modelOf(recipe, tool)) && (
+          <ObjectQuestion bench={bench} />
+        )}
         {kind && <kind.Form {...form} />}
         {selected?.finder && <ObjectSettings region={selected} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}

@@ -36,6 +36,8 @@ interface Props {
   bitmap?: ImageBitmap
   size: Size
   response?: TryImageResponse
+  /** The finders in `response` whose objects nothing checks yet. */
+  idle?: string[]
   isStale: boolean
   /** Places the shapes on a located part. They cannot be changed there. */
   pose?: Pose
@@ -97,6 +99,7 @@ export function Drawing({
   bitmap,
   size,
   response,
+  idle,
   isStale,
   pose = identity,
   draft,
@@ -244,7 +247,7 @@ export function Drawing({
         )
       })}
       <g opacity={isStale || dragged || onDrawn ? 0.35 : 1}>
-        {response && <Sketch response={response} viewport={viewport} />}
+        {response && <Sketch response={response} viewport={viewport} idle={idle} />}
       </g>
       {editable &&
         handlesOf(selected, transform.zoom).map(({ outline, index, isNew }) => {

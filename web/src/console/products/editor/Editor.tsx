@@ -29,7 +29,8 @@ import { LimitsButton } from './limits/LimitsButton.tsx'
 import { texts as objectTexts } from './objects/i18n/index.ts'
 import { idleFinders } from './objects/rules.ts'
 import { originOf } from './origin.ts'
-import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
+import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt } from './recipe.ts'
+import { toolPath, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
 import './style.css'
 import { useTemplate } from './useTemplate.ts'
@@ -150,6 +151,9 @@ export function Editor(props: Props) {
     )
   }
   const isTaught = (model: string) =>
+    toolsOf(recipe ?? {}).some(
+      (it) => modelOf(recipe!, it) === model && textAt(recipe!, [...toolPath(it), 'detector']),
+    ) ||
     models.some(
       (m) => m.ref.name === model && (m.task === 'anomaly' || m.labels.includes('unsure')),
     )

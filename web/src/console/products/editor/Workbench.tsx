@@ -190,6 +190,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           {...{ bitmap, size }}
           isStale={isStale || found.pending}
           response={drawn}
+          idle={finders.map((it) => textAt(recipe, [...it.path, 'name']))}
           label={trial.image ? text.sampleShown : text.templateShown}
           pose={moves && judgement ? poseOf(judgement) : undefined}
           shapes={moves && !isLocated ? [] : [...bench.shapes, ...bench.boxes]}

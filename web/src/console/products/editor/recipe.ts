@@ -284,6 +284,8 @@ export function lacksClasses(recipe: Recipe, tool: string): boolean {
 export interface NewTool {
   /** A number is added if the recipe has that name already. */
   name: string
+  /** The card that adds the tool. By default, it is the card of the same name. */
+  card?: string
   /** model is a free name for a model that is still to be taught. bounds are those of the region. */
   settings(model: string, bounds: number[]): Recipe
 }
@@ -295,14 +297,12 @@ export interface NewTool {
 export function toTools(yaml: string, { width, height }: Size): string {
   const recipe = parseRecipe(yaml)!
   if (recipe.model === undefined) return yaml
-  if (recipe.sort) {
-    // The labels and the values for the PLC know a classifier's whole image as the region "image".
-    const keys = ['model', 'sort', 'unsure'].filter((key) => key in recipe)
+  if (recipe.sort || recipe.detector) {
+    // The labels and the values for the PLC know such a model's whole image as the region "image".
+    const keys = ['model', 'sort', 'unsure', 'detector', 'classes'].filter((key) => key in recipe)
+    const tool = recipe.sort ? 'kind' : String(recipe.detector)
     const whole = boxOutline([0, 0, width, height])
-    return addShape(nestKeys(yaml, keys, 'tools', 'kind'), 'region', whole, {
-      name: 'image',
-      tool: 'kind',
-    })
+    return addShape(nestKeys(yaml, keys, 'tools', tool), 'region', whole, { name: 'image', tool })
   }
   const mask = shapesOf(recipe).filter(({ kind }) => kind === 'mask')
   const outlines = mask.length > 0 ? mask : [boxOutline([0, 0, width, height])]

@@ -35,8 +35,11 @@ interface Card {
   isRound?: boolean
   /** The whole image is offered in place of a box. */
   takesWholeImage?: boolean
-  /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
-  picture: Record<string, string | undefined>
+  /**
+   * SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. A card without a picture is
+   * a second choice, which only another check's form offers.
+   */
+  picture?: Record<string, string | undefined>
 }
 
 /** The words of a kind that the editor shows outside the kind's form. */

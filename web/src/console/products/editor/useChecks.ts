@@ -24,7 +24,7 @@ import { kindOf, toolPresets } from './toolKinds.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
 /** These kinds are first tried on the whole image. The others need a box. */
-const findsItsPlace: CheckKind[] = ['dimension', 'count', 'objects', 'code']
+const findsItsPlace: CheckKind[] = ['dimension', 'count', 'objects', 'contrast', 'parts', 'code']
 
 /** A tool as JSON. It lacks the names of the faults, because naming a fault edits no setting. */
 const settingsOf = (tool: Recipe) => JSON.stringify({ ...tool, faults: undefined })
@@ -71,7 +71,7 @@ export function useChecks(onAdded: (id: string) => void) {
     settings: (_, box) => preset.settings(textModel.id, box),
   })
   const presetsOf = (kind: CheckKind) => {
-    const presets = toolPresets.filter(({ name }) => name === kind)
+    const presets = toolPresets.filter(({ name, card = name }) => card === kind)
     return kind === 'print' ? presets.map(withTextModel) : presets
   }
   const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))

@@ -6,6 +6,7 @@ import { builtInLabel } from '../../../i18n/index.ts'
 import { faultName } from '../../../state/faults.ts'
 import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { applyColormap } from '../../../viewer/colormap.ts'
+import { detectedParts } from '../../../viewer/detectedParts.ts'
 import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
 import type { Point } from '../../../viewer/geometry.ts'
 import { labelFor, rectAround } from '../../../viewer/labels.ts'
@@ -63,8 +64,9 @@ export function useLayers(
   }, [bitmap, heat.value, heat.pending])
 }
 
-/** It belongs in an svg.overlay. */
-export function Sketch({ response, viewport }: { response: TryImageResponse; viewport: Viewport }) {
+/** It belongs in an svg.overlay. `idle` names the finders whose objects nothing checks yet. */
+export function Sketch(props: { response: TryImageResponse; viewport: Viewport; idle?: string[] }) {
+  const { response, viewport, idle } = props
   const { t, language } = useApp()
   const { judgement, sketches } = response
   // A failed value and a rejected object have marks of their own.
@@ -98,6 +100,11 @@ export function Sketch({ response, viewport }: { response: TryImageResponse; vie
         const shown = marks.filter(({ role }) => role !== 'object' || !finders.includes(name))
         return region && shown.map((mark, i) => <Mark key={i} {...{ mark, region, viewport }} />)
       })}
+      {detectedParts(judgement, idle).map(({ box, verdict }, i) => (
+        <g key={i} data-mark="part" className={`verdict-${verdict}`}>
+          <Outline points={toPoints(viewport, cornersOf(box))} />
+        </g>
+      ))}
       {objects.map((it) => {
         const corners = cornersOf(it.box!)
         const rect = rectAround(corners.map((corner) => toPane(viewport, corner)))

@@ -12,6 +12,7 @@ import { useEditing } from '../context.ts'
 import { FlagSetting, NumberSetting } from '../controls.tsx'
 import { fieldOf, listAt, modelOf, textAt, type Shape } from '../recipe.ts'
 import { cardsIn, toolPresets } from '../toolKinds.ts'
+import { confirmedBoxes, haveOneSize } from '../tools/detector/boxes.ts'
 import type { Bench } from '../useBench.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
 import { useTemplateObjects } from './find.ts'
@@ -29,13 +30,18 @@ const maxListed = 12
 export function ObjectQuestion({ bench }: { bench: Bench }) {
   const { language } = useApp()
   const text = useTexts(texts)
-  const { recipe, models, changeText } = useEditing()
+  const { recipe, models, collection, template, changeText } = useEditing()
   const finder = bench.selected!
+  const labelled = collection.images.flatMap(
+    (it) => confirmedBoxes(collection.itemOf(it), 'finder') ?? [],
+  )
+  const isTaught = Boolean(valueAt(recipe, ['tools', bench.tool, 'detector']))
   const { objects, pending, error } = useTemplateObjects(finder)
   const add = (card: string) => {
     const preset = toolPresets.find(({ name }) => name === card)!
     const taken = models.map(({ ref }) => ref.name)
-    changeText((yaml) => addObjectCheck(yaml, finder, preset, objects ?? [], taken))
+    const hasOneSize = isTaught && haveOneSize(labelled, template.bitmap!)
+    changeText((yaml) => addObjectCheck(yaml, finder, preset, objects ?? [], taken, hasOneSize))
     bench.select(fieldOf(['regions', listAt(recipe, ['regions']).length]))
   }
   return (

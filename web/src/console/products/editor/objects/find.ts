@@ -6,7 +6,7 @@ import { useAnswer } from '../../try/useAnswer.ts'
 import { useEditing, type Editing } from '../context.ts'
 import { boundsOf, factsOf, listAt, modelOf, textAt, type Recipe, type Shape } from '../recipe.ts'
 import { valueAt } from '../yamlEdit.ts'
-import { toolOf, type FoundObject } from './rules.ts'
+import { maxObjects, toolOf, type FoundObject } from './rules.ts'
 
 /** As in the editor, a changed setting is tried when the typing has paused. Milliseconds. */
 const typingPause = 300
@@ -24,6 +24,7 @@ export function findersAlone(recipe: Recipe, finders: Shape[]): string {
     reference: recipe.reference,
     views: recipe.views,
     report_at: recipe.report_at,
+    max_candidates: 2 * maxObjects,
     image: size && { size },
     regions: finders.map(({ path }) => ({ ...(valueAt(recipe, path) as Recipe), view: undefined })),
     tools: Object.fromEntries(tools.map((it) => [it, valueAt(recipe, ['tools', it])])),
@@ -51,7 +52,10 @@ export function useFinders(finders: Shape[], image?: StripImage) {
     response: await tryFinders(editing, finders, image!, signal),
   })
   const { value, pending, error } = useAnswer(
-    useMemo(() => (finders.length > 0 && image ? ask : undefined), [text, image]),
+    useMemo(
+      () => (finders.length > 0 && image ? ask : undefined),
+      [text, image, editing.edit.models.join()],
+    ),
     typingPause,
   )
   return { pending, error, response: value?.image === image ? value?.response : undefined }

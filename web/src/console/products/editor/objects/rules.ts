@@ -14,7 +14,8 @@ export interface FoundObject {
   outline?: Point[]
 }
 
-export const findsOnly = (tool?: Recipe) => valueAt(tool, ['count', 'find_only']) === true
+export const findsOnly = (tool?: Recipe) =>
+  valueAt(tool, ['count', 'find_only']) === true || tool?.detector === 'finder'
 
 const nameOf = (recipe: Recipe, { path }: Shape) => textAt(recipe, [...path, 'name'])
 
@@ -61,7 +62,8 @@ function withoutCalls(yaml: string, tool: string): string {
 
 /**
  * Appends a region with a new tool, which checks each object of a finder. The first limits come from the objects of
- * the template. `models` are the names that the tool's model must not take.
+ * the template. `models` are the names that the tool's model must not take. If the finder gives all objects one size,
+ * the margin is wider, so that a larger object is not cut off.
  */
 export function addObjectCheck(
   yaml: string,
@@ -69,13 +71,14 @@ export function addObjectCheck(
   preset: NewTool,
   objects: FoundObject[],
   models: string[],
+  hasOneSize = false,
 ): string {
   const recipe = parseRecipe(yaml)!
   const path = ['regions', listAt(recipe, ['regions']).length]
   const each = {
     of: nameOf(recipe, finder),
     max: Math.min(Math.max(10, 2 * objects.length), maxObjects),
-    margin_px: Math.max(2, Math.round(0.05 * longest(objects))),
+    margin_px: Math.max(2, Math.round((hasOneSize ? 0.25 : 0.05) * longest(objects))),
   }
   const region = { name: freeName(preset.name, regionTexts(recipe, 'name')), each }
   const added = setValue(withoutCalls(yaml, toolOf(recipe, finder)), path, region)

@@ -170,18 +170,12 @@ export default {
       picture: { part: tablets, found: tablets, fault: disc(70, 39, 8) },
     },
     {
-      name: 'objects',
-      order: 17,
-      picture: {
-        part: disc(20, 20, 9) + disc(48, 37, 9) + disc(76, 19, 9),
-        found: 'M8,8h24v24h-24zM36,25h24v24h-24z',
-        fault: 'M64,7h24v24h-24z',
-        ink: 'M73,14l4,4l-2,2l4,4',
-      },
+      name: 'contrast',
+      order: 18,
     },
   ],
   presets: [
-    { name: 'objects', settings: () => ({ count: { find_only: true } }) },
+    { name: 'objects', card: 'contrast', settings: () => ({ count: { find_only: true } }) },
     {
       name: 'count',
       settings: () => ({ count: { object: 'dark', min: 1, max: 1, diameter_px: 40 } }),

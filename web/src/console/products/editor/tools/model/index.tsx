@@ -104,9 +104,17 @@ const ruleKinds: Record<string, Record<string, unknown>> = {
   count: { expect: 1 },
   ignore: { ignore: true },
 }
-const exclusiveKeys = ['review_at', 'reject_at', 'max_count', 'expect', 'present_at', 'ignore']
+const exclusiveKeys = [
+  'review_at',
+  'reject_at',
+  'max_count',
+  'expect',
+  'present_at',
+  'doubtful_at',
+  'ignore',
+]
 
-function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
+export function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
   const { recipe, readOnly, changeText } = useEditing()

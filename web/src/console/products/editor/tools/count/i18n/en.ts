@@ -5,9 +5,9 @@ export const en = {
       example: 'Tablets, pins or holes',
       where: 'Drag a box around the objects, with some background on every side.',
     },
-    objects: {
-      title: 'Several parts in one image',
-      example: 'Loose parts on a belt, each checked on its own',
+    contrast: {
+      title: 'Find parts by contrast',
+      example: 'Loose parts on a plain background',
       where:
         'Drag a box around the area in which the parts lie, with nothing but their background.',
     },

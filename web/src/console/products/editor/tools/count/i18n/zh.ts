@@ -7,9 +7,9 @@ export const zh: typeof en = {
       example: '药片、针脚或孔',
       where: '请在物体周围拖出方框，四周都留出一些背景。',
     },
-    objects: {
-      title: '一张图像中有多个工件',
-      example: '传送带上的散件，逐个检查',
+    contrast: {
+      title: '按对比度查找工件',
+      example: '纯色背景上的散件',
       where: '请在工件所在的范围周围拖出方框，框内除工件外只应有背景。',
     },
   },

@@ -1,0 +1,101 @@
+import { byValue, count } from '../../../../../../i18n/helpers.ts'
+
+export const en = {
+  cards: {
+    objects: {
+      title: 'Several parts in one image',
+      example: 'Loose parts on a belt, each checked on its own',
+      where: 'Drag a box around the area in which the parts lie.',
+    },
+    parts: {
+      title: 'Count by example',
+      example: 'Parts that touch, or of several kinds',
+      where: 'Drag a box around the area in which the parts lie.',
+    },
+    defects: {
+      title: 'Known defects',
+      example: 'Pits or cracks that you can show',
+      where: 'Drag a box around the surface. You then mark the defects in a few images.',
+    },
+  },
+  parts: {
+    intro: 'Mark the parts in one image, and Assay learns to find them in all.',
+    open: 'Mark the parts',
+    title: (check: string) => `Mark the parts for “${check}”`,
+    dragFirst: 'Drag a box around one part.',
+    clickOthers: 'Click each further part. When every part has a box, confirm the image.',
+    confirm: (n: number) => `Confirm ${count(n, 'part')}`,
+    confirmEmpty: 'Confirm that there is no part',
+  },
+  defects: {
+    intro: 'Mark the defects in about ten images, and add some images of good parts.',
+    open: 'Mark the defects',
+    title: (check: string) => `Mark the defects for “${check}”`,
+    dragFirst: 'Drag a box around each defect, or confirm that the part is good.',
+    clickOthers: 'Give every defect a box, and confirm the image.',
+    confirm: (n: number) => `Confirm ${count(n, 'defect')}`,
+    confirmEmpty: 'Confirm that the part is good',
+  },
+  contrast: 'Find by contrast instead',
+  contrastHint:
+    'With a backlight, or for long parts that should be turned upright, the contrast to the background works better.',
+  limits: byValue({
+    finder: 'An object that is not found is not inspected. Try your darkest and your broken parts.',
+    count: 'If a doubtful box would change the verdict, a person decides.',
+    defects:
+      'Only defects like the marked ones are found, so keep a surface check beside this one.',
+  }),
+  fewest: (name: string) => `Fewest of “${name}”`,
+  most: (name: string) => `Most of “${name}”`,
+  doubtfulAt: (name: string) => `“${name}” is doubtful from`,
+  presentAt: (name: string) => `“${name}” counts from`,
+  canvas: (n: number) => `Image to mark, with boxes: ${n}`,
+  needsImage: 'Add an image to begin with.',
+  proposing: 'Proposing boxes…',
+  correct: 'These boxes are proposed. Correct them, and confirm the image.',
+  readyToTeach: 'This image is confirmed. Teach now, and further images come with proposed boxes.',
+  addMore: 'This image is confirmed. Add further images to improve the result.',
+  tooMany: (n: number) => `An image can have at most ${n} boxes.`,
+  undo: 'Undo',
+  remove: 'Delete the box',
+  zoomIn: 'Zoom in',
+  zoomOut: 'Zoom out',
+  classes: 'Classes',
+  className: (n: number) => `Name of class ${n}`,
+  useClass: (name: string) => `Give the class ${name}`,
+  addClass: 'Add a class',
+  oneSize: 'All boxes have one size, so the size of a part is not checked.',
+  images: 'Images',
+  imageInput: 'Images to mark',
+  addImages: 'Add images',
+  boxes: (n: number) => `${n} marked`,
+  notConfirmed: 'Not confirmed',
+  taughtFrom: (n: number) => `Confirmed images: ${n}. Only these are taught.`,
+  unconfirmed: (names: string) => `Your changes to ${names} are not confirmed.`,
+  judgedBad: 'This part was judged bad, so its image cannot be confirmed as good.',
+  teaching: 'Learning to find the objects',
+  mistakesHere: (n: number) => `Missed or given the wrong class in this image, shaded red: ${n}`,
+  offers: (n: number) =>
+    `The test found ${count(n, 'dashed box', 'dashed boxes')} without a label. Click each one that you had forgotten.`,
+  addOffers: 'Add all dashed boxes',
+  help: 'Mouse and keys',
+  helpLines: [
+    'A drag draws a box, and a click adds a box of the same size. To add one within another box, hold Shift.',
+    'Click a box to select it. Then drag the box or its corners, press Delete, or press the key of a class.',
+    'Without a mouse, Enter adds a box and Space selects the next one. The arrows move it, or resize it with Shift.',
+  ],
+  result: {
+    title: 'Result of teaching',
+    untested: 'Nothing is tested yet. Confirm a further image that shows the same classes.',
+    found: (found: number, all: number) => `Found ${found} of ${all}.`,
+    mistakes: (extra: number, wrong: number) => `Extra boxes: ${extra}. Wrong class: ${wrong}.`,
+    heldOut: (n: number) => `This test used ${count(n, 'image')} that it had not learned.`,
+    show: 'Show the mistakes',
+    confused: (first: string, second: string) =>
+      `“${first}” and “${second}” are often confused. “Several parts in one image” with “Which kind is it?” on each object tells them apart better.`,
+    tooSmall: (px: number) =>
+      `The objects are too small for the image, only ${px} px after shrinking, so many may be missed. Move the camera closer, or draw a smaller box for this check.`,
+    tooSlow: (ms: number) =>
+      `An image takes ${ms} ms, which is too slow for the cycle time. Draw a smaller box for this check, or use a GPU.`,
+  },
+}

@@ -1,0 +1,180 @@
+// The form of a taught detector, which finds parts, counts them, or finds known defects.
+import { useState } from 'react'
+import { doubtfulScore, foundScore } from '../../../../../viewer/detectedParts.ts'
+import { Field, Note } from '../../../../ui/layout.tsx'
+import { useTexts } from '../../../../ui/useTexts.ts'
+import { useEditing } from '../../context.ts'
+import { Input, NumberSetting } from '../../controls.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
+import { keysAt, modelOf, parseRecipe, removeShape, textAt, type Recipe } from '../../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
+import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { ClassRule } from '../model/index.tsx'
+import { disc, plate } from '../pictures.ts'
+import type { Use } from './boxes.ts'
+import { texts } from './i18n/index.ts'
+import { LabelDialog } from './LabelDialog.tsx'
+
+interface Range {
+  min?: number
+  max?: number
+}
+
+/** The limits of the count in the rule at a path. */
+function rangeAt(recipe: Recipe, rule: Path): Range {
+  const expected = valueAt(recipe, [...rule, 'expect']) as Range | number | undefined
+  return typeof expected === 'number' ? { min: expected, max: expected } : { ...expected }
+}
+
+/** Changes one limit of a class's count. A class without any limit is ignored. */
+function setCount(yaml: string, rule: Path, change: Range): string {
+  const recipe = parseRecipe(yaml)!
+  const { min, max } = { ...rangeAt(recipe, rule), ...change }
+  if (!min && max === undefined) return setValue(yaml, rule, { ignore: true })
+  const expect = min === max ? min : JSON.parse(JSON.stringify({ min, max }))
+  return valueAt(recipe, [...rule, 'expect']) === undefined
+    ? setValue(yaml, rule, { expect, doubtful_at: doubtfulScore })
+    : setValue(yaml, [...rule, 'expect'], expect)
+}
+
+function CountRule({ rule }: { rule: Path }) {
+  const text = useTexts(texts)
+  const editorText = useTexts(editorTexts)
+  const { recipe, changeText } = useEditing()
+  const name = String(rule.at(-1))
+  const field = (side: keyof Range, label: string) => (
+    <Field label={label}>
+      <Input
+        type="number"
+        min={0}
+        placeholder={editorText.noLimit}
+        value={String(rangeAt(recipe, rule)[side] ?? '')}
+        onText={(typed) =>
+          changeText((yaml) => setCount(yaml, rule, { [side]: typed ? +typed : undefined }), label)
+        }
+      />
+    </Field>
+  )
+  return (
+    <div className="pair">
+      {field('min', text.fewest(name))}
+      {field('max', text.most(name))}
+    </div>
+  )
+}
+
+function DetectorSettings({ tool, path, region, addCheck }: ToolFormProps) {
+  const text = useTexts(texts)
+  const editorText = useTexts(editorTexts)
+  const { recipe, readOnly, missing, outdated, changeText } = useEditing()
+  const [isOpen, setOpen] = useState(false)
+  const use = textAt(recipe, [...path, 'detector']) as Use
+  const words = use === 'defects' ? text.defects : text.parts
+  const model = modelOf(recipe, tool)
+  const isMissing = missing.includes(model)
+  const classes = keysAt(recipe, [...path, 'classes'])
+  const useContrast = () => {
+    changeText((yaml) => removeShape(yaml, region!))
+    addCheck('contrast')
+  }
+  return (
+    <>
+      {isMissing && <p>{words.intro}</p>}
+      {outdated.includes(model) && <Note tone="warning">{editorText.outdated}</Note>}
+      {!readOnly && (
+        <button
+          className={isMissing ? 'button-primary' : 'button-secondary'}
+          onClick={() => setOpen(true)}
+        >
+          {words.open}
+        </button>
+      )}
+      {use === 'finder' && isMissing && !readOnly && (
+        <>
+          <p className="muted">{text.contrastHint}</p>
+          <button className="button-secondary" onClick={useContrast}>
+            {text.contrast}
+          </button>
+        </>
+      )}
+      {use === 'count' &&
+        classes
+          .filter((name) => name !== '*')
+          .map((name) => <CountRule key={name} rule={[...path, 'classes', name]} />)}
+      {use === 'defects' &&
+        !isMissing &&
+        classes.map((name) => (
+          <ClassRule key={name} path={[...path, 'classes', name]} labels={classes} />
+        ))}
+      {!isMissing && <p className="muted">{text.limits[use]}</p>}
+      {isOpen && <LabelDialog {...{ tool, use }} onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+/** The scores from which a counted box is doubtful or found. */
+function Scores({ path }: ToolFormProps) {
+  const text = useTexts(texts)
+  const { recipe } = useEditing()
+  const at = (name: string, key: string) => [...path, 'classes', name, key]
+  return keysAt(recipe, [...path, 'classes'])
+    .filter((name) => valueAt(recipe, at(name, 'expect')) !== undefined)
+    .map((name) => (
+      <div key={name} className="pair">
+        <NumberSetting label={text.doubtfulAt(name)} path={at(name, 'doubtful_at')} step={0.05} />
+        <NumberSetting
+          label={text.presentAt(name)}
+          path={at(name, 'present_at')}
+          step={0.05}
+          placeholder={String(foundScore)}
+        />
+      </div>
+    ))
+}
+
+const ignored = { '*': { ignore: true } }
+const called = { '*': { review_at: doubtfulScore, reject_at: foundScore } }
+
+export default {
+  name: 'detector',
+  Form: DetectorSettings,
+  Advanced: Scores,
+  setLimit: (yaml, path, { name }, side, to) =>
+    setCount(yaml, [...path, 'classes', name.replace(/^objects_/, '')], { [side]: Math.round(to) }),
+  texts,
+  cards: [
+    {
+      name: 'objects',
+      order: 17,
+      picture: {
+        part: disc(20, 20, 9) + disc(48, 37, 9) + disc(76, 19, 9),
+        found: 'M8,8h24v24h-24zM36,25h24v24h-24z',
+        fault: 'M64,7h24v24h-24z',
+        ink: 'M73,14l4,4l-2,2l4,4',
+      },
+    },
+    {
+      name: 'parts',
+      order: 31,
+      picture: {
+        part: `${disc(24, 19, 9)}${disc(39, 30, 9)}${disc(25, 41, 8)}M58,14h14v28h-14z`,
+        found: 'M14,9h20v20h-20zM29,20h20v20h-20zM16,32h18v18h-18zM55,11h20v34h-20z',
+      },
+    },
+    {
+      name: 'defects',
+      order: 75,
+      takesWholeImage: true,
+      picture: {
+        part: plate,
+        ink: disc(34, 22, 2) + disc(62, 34, 3),
+        fault: 'M27,15h14v14h-14zM54,26h16v16h-16z',
+      },
+    },
+  ],
+  presets: [
+    { name: 'objects', settings: (model) => ({ model, detector: 'finder', classes: ignored }) },
+    { name: 'parts', settings: (model) => ({ model, detector: 'count', classes: ignored }) },
+    { name: 'defects', settings: (model) => ({ model, detector: 'defects', classes: called }) },
+  ],
+} satisfies ToolKind
