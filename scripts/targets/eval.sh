@@ -43,6 +43,11 @@ choice_loose() { # Models that are taught from each object of an image, on real 
   evaluate eval_loose.py "${arguments[@]}"
 }
 
+choice_detect() { # Taught detectors on real parts and defects (ARGS="--sets bottles")
+  make -s build
+  evaluate eval_detect.py "${arguments[@]}"
+}
+
 choice_locate() { # Accuracy and time of locating, and taught parts at any angle (ARGS="--sets toys")
   make -s build
   go_acceptance -run '^TestLocateBars$' ./inference/locate
