@@ -62,6 +62,9 @@ func slowLink(ctx context.Context, s *suite) error {
 		row := rowOf(idSlowLink, what+"rate with 97 % in time / rate of the link", c.rate, "", rate/wholeFrameRate)
 		row.note("%.0f frames/s", rate)
 		s.add(row)
+		if rate == 0 { // An earlier commit may not know the recipe's keys.
+			continue
+		}
 		row = rowOf(
 			idSlowLink,
 			what+"bytes on the link / bytes of a frame",
@@ -76,7 +79,7 @@ func slowLink(ctx context.Context, s *suite) error {
 }
 
 // highestRate raises the rate at the first node step by step. It returns the last rate at which 97 % of the frames were
-// in time, and the bytes on the link for each frame at that rate. A step may fail once, because a short run cannot
+// in time, or 0, and the bytes on the link for each frame at that rate. A step may fail once, because a short run cannot
 // absorb a stall of the machine.
 func (s *suite) highestRate(
 	ctx context.Context,
@@ -115,9 +118,6 @@ func (s *suite) highestRate(
 		if rate != step {
 			break
 		}
-	}
-	if rate == 0 {
-		return 0, 0, errors.New("not even the lowest rate is in time")
 	}
 	return rate, bytesPerFrame, nil
 }

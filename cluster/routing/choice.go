@@ -125,6 +125,9 @@ func (c *choice) book() *route {
 	t.peer.backlog.add(t.line, t.cost, c.now)
 	t.peer.totalSent += t.cost
 	if c.awaitsReduction(t) {
+		if len(c.router.reducing.pending) == 0 {
+			c.router.reducingSince = c.now
+		}
 		c.router.reducing.add(t.line, c.reduction.forecast.Each, c.now)
 	} else {
 		t.beginTransfer(t.bytes, c.now)
@@ -248,12 +251,15 @@ func (c *choice) routeTo(member int) *route {
 		origin:  c.origin,
 	}
 	whole.estimate(f, c.job.Frame.Image.Data.Len(), c.now)
-	reduced := c.reducedRoute(*whole, f)
-	switch {
-	case reduced != nil && reduced.expectedTime+minReductionGain <= whole.expectedTime && !c.isBlockedByLink(reduced):
+	whole, reduced := c.shedOverload(whole, c.reducedRoute(*whole, f))
+	if whole != nil && c.isBlockedByLink(whole) {
+		whole = nil
+	}
+	if reduced == nil || c.reduction.isTooLate || c.isBlockedByLink(reduced) {
+		return whole
+	}
+	if whole == nil || reduced.expectedTime+minReductionGain <= whole.expectedTime {
 		return reduced
-	case c.isBlockedByLink(whole):
-		return nil
 	}
 	return whole
 }

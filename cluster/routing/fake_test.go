@@ -53,6 +53,7 @@ type fakeNode struct {
 
 	megabits       int       // megabits is the rate of the link to the node, per second. 0 means no limit.
 	linkFree       time.Time // linkFree is when the link has delivered all bytes.
+	reducerFree    time.Time // reducerFree is when the node has reduced all frames so far.
 	formats        []inspection.ImageFormat
 	padding        int  // padding counts the bytes of link tests.
 	unreachable    bool // unreachable makes calls fail before anything is sent.
@@ -63,8 +64,18 @@ func (n *fakeNode) ForecastReduction(inspection.Job) (int, inspection.Forecast) 
 	return n.reducedBytes, inspection.Forecast{Takes: n.reducing, Each: n.reducing}
 }
 
-func (n *fakeNode) Reduce(context.Context, inspection.Job) (inspection.Reduction, error) {
-	time.Sleep(n.reducing)
+func (n *fakeNode) Reduce(_ context.Context, job inspection.Job) (inspection.Reduction, error) {
+	n.mu.Lock()
+	wait := max(time.Until(n.reducerFree), 0) + n.reducing
+	inTime := job.Deadline.IsZero() || wait <= time.Until(job.Deadline)
+	if inTime {
+		n.reducerFree = time.Now().Add(wait)
+	}
+	n.mu.Unlock()
+	if !inTime {
+		return inspection.Reduction{}, inspection.ErrDeadline
+	}
+	time.Sleep(wait)
 	if n.reduces != nil {
 		return n.reduces()
 	}

@@ -233,6 +233,18 @@ func TestReducedImagesCarryTenTimesTheRate(t *testing.T) {
 	})
 }
 
+func TestOverloadedPCStillReducesFramesInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pc := reducingPC()
+		pc.reducing = 20 * ms
+		f := newFakeCluster(pc, behind(200, "server", 10*ms))
+		defer f.shutdown(t)
+		if got := f.stream(2000, 10*ms, 500*ms); got < 900 {
+			t.Errorf("got %d of 2000 in time, want nearly the 1000 that the PC can reduce", got)
+		}
+	})
+}
+
 func TestSupplyAllowsForLinksAndForReducing(t *testing.T) {
 	for _, c := range []struct {
 		name      string

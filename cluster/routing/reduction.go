@@ -2,6 +2,7 @@ package routing
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -18,8 +19,9 @@ const (
 // reduction describes how a frame could travel as a reduced image, which has only the pixels that the recipe's models
 // see. The zero value means that the frame can only travel whole. See ADR 0187.
 type reduction struct {
-	bytes    int                 // bytes is the size of the reduced image.
-	forecast inspection.Forecast // forecast is this node's time to make the reduced image.
+	bytes     int                 // bytes is the size of the reduced image.
+	forecast  inspection.Forecast // forecast is this node's time to make the reduced image.
+	isTooLate bool                // isTooLate is true if this node has had no time to make the reduced image.
 	// image and timings are set once the reduced image has been made.
 	image   []byte
 	timings inspection.Timings
@@ -49,6 +51,28 @@ func (c *choice) reducedRoute(whole route, f inspection.Forecast) *route {
 	}
 	t.estimate(q.withoutDecoding(f, p), c.reduction.bytes, c.now)
 	return &t
+}
+
+// shedOverload returns the two routes of a frame, or nil in place of a route that would make the frames late that this
+// node is reducing:
+//   - The whole frame must not occupy the link for longer than reducing takes, because their images would wait behind it.
+//   - Under a lasting overload, the wait for reducing may take only half of the frame's slack. Otherwise every frame
+//     would be reduced at the last moment, and any delay would waste that work.
+func (c *choice) shedOverload(whole, reduced *route) (_, _ *route) {
+	r := c.router
+	if reduced == nil || len(r.reducing.pending) == 0 {
+		return whole, reduced
+	}
+	idle := inspection.Forecast{Takes: c.reduction.forecast.Takes, Each: c.reduction.forecast.Each}
+	if whole.peer.link.timeFor(float64(whole.bytes)) > idle.Takes {
+		whole = nil
+	}
+	slack := c.left - (reduced.expectedTime - reduced.reduceTime) - idle.Takes
+	wait := r.reducing.finishTime(reduced.line, idle, c.now) - idle.Takes
+	if c.awaitsReduction(reduced) && c.now.Sub(r.reducingSince) >= c.left && wait > max(slack/2, 0) {
+		reduced = nil
+	}
+	return whole, reduced
 }
 
 // withDecoding converts a peer's forecast for a reduced image into one for the whole frame. Quotes always describe the
@@ -88,7 +112,7 @@ func (p *peerState) threads() time.Duration { return time.Duration(max(p.member.
 
 // reduce makes the reduced image for route t, and stores it in the offer. It returns a judgement instead if no model
 // needs to see the frame. If the frame cannot be reduced, for example because its part is misshapen, reduce cancels the
-// route and clears the offer's reduction.
+// route, and the offer has no reduced route any more.
 func (r *Router) reduce(ctx context.Context, o *offer, t *route) *inspection.Judgement {
 	job := o.job
 	if !job.Deadline.IsZero() {
@@ -102,6 +126,11 @@ func (r *Router) reduce(ctx context.Context, o *offer, t *route) *inspection.Jud
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reducing.remove(t.line, o.reduction.forecast.Each)
+	if errors.Is(err, inspection.ErrDeadline) || errors.Is(err, inspection.ErrOverloaded) {
+		t.peer.backlog.remove(t.line, t.cost)
+		o.reduction.isTooLate = true
+		return nil
+	}
 	if err != nil || made.Judgement != nil {
 		t.peer.backlog.remove(t.line, t.cost)
 		o.reduction = reduction{}

@@ -59,6 +59,8 @@ type Router struct {
 	judged   map[string]uint64 // number of frames judged, by node name
 	// dependencies has an entry for each recipe and line whose frames need a peer.
 	dependencies map[dependencyKey]*dependency
+	// reducingSince is when `reducing` was last empty.
+	reducingSince time.Time
 	// aloneUntil is when this node would have finished its frames so far if it had forwarded none.
 	aloneUntil time.Time
 	linkTests  int // number of link tests in flight
