@@ -17,9 +17,9 @@ import (
 
 const (
 	// noiseSharpness is how many times sharper than the sharpest taught image a frame must be to count as noise.
-	noiseSharpness = 10
-	// sparseContrast lowers the usual limit of the contrast, because an image with fewer objects has less contrast.
-	sparseContrast = 0.5
+	noiseSharpness = 4
+	// countLeeway widens a count's limits of contrast and sharpness, because both vary with the number of objects.
+	countLeeway = 2.5
 	// sameSizeMargin is the margin of a finder's crops if all its boxes have one size, as a share of that size. Such a box
 	// says nothing about where its object ends, so a larger object would otherwise be cut off.
 	sameSizeMargin = 0.25
@@ -93,8 +93,11 @@ func fitImageLimits(made *teach.Taught, old inspection.ImageLimits, isFirst bool
 	for _, f := range frames {
 		sharpest = max(sharpest, f.Sharpness)
 	}
+	if made.Detected.Use == inspection.DetectorCount {
+		sharpest *= countLeeway
+		fitted.MinContrast = new(math.Floor(*fitted.MinContrast*10/countLeeway) / 10)
+	}
 	fitted.MaxSharpness = new(math.Ceil(noiseSharpness * sharpest))
-	fitted.MinContrast = new(math.Floor(10*sparseContrast**fitted.MinContrast) / 10)
 	for _, limit := range []struct {
 		key  string
 		only inspection.ImageLimits // only has the recipe's present value of this limit.
