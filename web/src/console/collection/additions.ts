@@ -82,9 +82,10 @@ export function addImages(product: string, images: TestImage[], facts: FrameFact
 export function changeImages(product: string, images: object[], action: ActionName): void {
   const { change, appliesTo } = actions[action]
   const kind = action === 'bad' ? 'TEST_KIND_DEFECT' : 'TEST_KIND_GOOD'
-  const changed = ({ item, joinedAt: _, ...rest }: Addition): Addition[] => {
+  const changed = ({ item, ...rest }: Addition): Addition[] => {
     if (!change) return []
-    return [{ ...rest, item: change.use ? { ...item, use: change.use } : { ...item, kind } }]
+    const labelled = change.use ? { ...item, use: change.use } : ({ ...item, kind } as TestItem)
+    return [{ ...rest, item: labelled, joinedAt: undefined }]
   }
   update(product, ({ all }) => ({
     all: all.flatMap((it) => (images.includes(it.image) && appliesTo(it.item) ? changed(it) : it)),
@@ -152,8 +153,9 @@ export const forgetImages = (product: string) => update(product, () => ({ all: [
 /** The first of the images, and the files that can share its request. */
 function nextBatch([first, ...rest]: Addition[]): Addition[] {
   // A request with the boxes or classes of objects may name only one item.
-  if (!('file' in first.image) || first.change || first.item.classes.some((it) => it.object))
+  if (!('file' in first.image) || first.change || first.item.classes.some((it) => it.object)) {
     return [first]
+  }
   let bytes = first.image.file.size
   const alike = rest.filter(({ image, item }) => {
     if (!('file' in image) || JSON.stringify(item) !== JSON.stringify(first.item)) return false

@@ -47,15 +47,13 @@ export function tryFinders(
 export function useFinders(finders: Shape[], image?: StripImage) {
   const editing = useEditing()
   const text = findersAlone(editing.recipe, finders)
+  const versions = editing.edit.models.join()
   const ask = async (signal: AbortSignal) => ({
     image,
     response: await tryFinders(editing, finders, image!, signal),
   })
   const { value, pending, error } = useAnswer(
-    useMemo(
-      () => (finders.length > 0 && image ? ask : undefined),
-      [text, image, editing.edit.models.join()],
-    ),
+    useMemo(() => (finders.length > 0 && image ? ask : undefined), [text, image, versions]),
     typingPause,
   )
   return { pending, error, response: value?.image === image ? value?.response : undefined }

@@ -119,6 +119,7 @@ export function BoxCanvas(props: Props) {
   const ratio = size.width / size.height
   return (
     <div className="box-stage">
+      {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions -- A click adds a box. */}
       <div
         role="application"
         // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- boxes are placed with the keyboard too

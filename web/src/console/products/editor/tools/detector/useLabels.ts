@@ -140,6 +140,7 @@ export function useProposals(tool: string, use: Use, image?: StripImage) {
       .filter(({ score, box }) => box && score >= foundScore)
       .map((it) => ({ box: it.box!, class: use === 'defects' ? firstClass(use) : it.class }))
   }
-  const { value, pending, error } = useAnswer(useMemo(() => image && ask, [image, models.join()]))
+  const versions = models.join()
+  const { value, pending, error } = useAnswer(useMemo(() => image && ask, [image, versions]))
   return { proposals: pending ? undefined : value, pending, error }
 }
