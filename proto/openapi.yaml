@@ -26,7 +26,7 @@ paths:
     post:
       tags:
         - Inspection
-      description: Inspects the JPEG or PNG file in the body with a recipe, and returns the verdict once the result is recorded. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
+      description: Inspects the image file in the body with a recipe, and returns the verdict once the result is recorded. The body is a JPEG, PNG, BMP or TIFF file, or a form with one such file, and may be compressed with gzip. A form's text fields count as parameters. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
       operationId: inspectImage
       parameters:
         - name: Idempotency-Key
@@ -81,7 +81,7 @@ paths:
             type: string
         - name: idempotency_key
           in: query
-          description: Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused.
+          description: Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused. The header Idempotency-Key does the same, over both gRPC and HTTP.
           schema:
             type: string
         - name: age
@@ -118,6 +118,11 @@ paths:
           description: True for a test image, which is recorded separately from production and lets no part pass.
           schema:
             type: boolean
+        - name: interlock
+          in: query
+          description: Also ask the interlock whether the image's part may move on, and return the answer in `interlock`.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -140,7 +145,13 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
         "413":
-          description: The image is larger than limits.frame_bytes.
+          description: The image is or unpacks to more than limits.frame_bytes.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "415":
+          description: The body is not one image file of 8 bits. Nothing was recorded.
           content:
             application/json:
               schema:
@@ -150,7 +161,7 @@ paths:
         "500":
           $ref: '#/components/responses/InternalError'
         "503":
-          description: The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key.
+          description: The node is full or has lost its database, or the result is not recorded yet. Repeat the call with the same idempotency key.
           content:
             application/json:
               schema:
@@ -171,6 +182,23 @@ paths:
             schema:
               type: string
               format: binary
+          image/bmp:
+            schema:
+              type: string
+              format: binary
+          image/tiff:
+            schema:
+              type: string
+              format: binary
+          multipart/form-data:
+            schema:
+              type: object
+              required:
+                - file
+              properties:
+                file:
+                  type: string
+                  format: binary
   /v1/parts/{id}:
     get:
       tags:
@@ -9606,6 +9634,12 @@ components:
         serialFromName:
           type: boolean
           description: Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file.
+        delay:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The stated time by which an IP camera's pictures arrive late. Absent if none is stated.
+          example: 1.5s
+          nullable: true
       description: One camera of an agent. Its counters are reset whenever the camera is started or changed.
       required:
         - name
@@ -9627,6 +9661,7 @@ components:
         - frames
         - lost
         - recent
+        - delay
     Alarm:
       type: object
       properties:
@@ -10249,11 +10284,17 @@ components:
           format: double
         trigger:
           type: string
+          description: For a USB or IP camera, this is "free" or "software", and only `delay` may be set beside it.
         region:
           $ref: '#/components/schemas/PixelRect'
         noSerial:
           type: boolean
           description: 'For a watched folder, which has no other setting: whether its frames are sent without the file''s name as serial.'
+        delay:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+          example: 1.5s
       description: New settings, in the units of CameraSettings. Absent ones stay as they are.
     CameraNumber:
       type: object
@@ -13895,7 +13936,7 @@ components:
       type: object
       properties:
         verdict:
-          description: The image's verdict. To learn whether the part may move on, ask the interlock.
+          description: The image's verdict. To learn whether the part may move on, see `interlock`.
           allOf:
             - $ref: '#/components/schemas/Verdict'
         reason:
@@ -13936,6 +13977,15 @@ components:
             - $ref: '#/components/schemas/RecipeRef'
           description: The revision of the recipe that judged the image.
           nullable: true
+        objects:
+          type: array
+          items:
+            $ref: '#/components/schemas/ObjectResult'
+          description: The objects that the recipe has found and judged one by one, including the good ones.
+        interlock:
+          allOf:
+            - $ref: '#/components/schemas/InterlockAnswer'
+          description: Whether the part may move on. Absent unless the request has set `interlock`.
       description: The recorded result of one image.
       required:
         - verdict
@@ -13949,6 +13999,7 @@ components:
         - station
         - repeated
         - recipe
+        - objects
     InstallAddonForm:
       type: object
       properties:
@@ -13975,6 +14026,27 @@ components:
       required:
         - id
         - warnings
+    InterlockAnswer:
+      type: object
+      properties:
+        allowed:
+          type: boolean
+          description: The part may pass only if this is true.
+        refusal:
+          type: string
+          description: Why the part may not pass. It has the values of CheckInterlockResponse.refusal, or is UNAVAILABLE if the interlock could not answer. Empty if the part may pass.
+        detail:
+          type: string
+          description: A human-readable explanation of the refusal, and of what to do next.
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: A machine-readable form of `detail`, if a rule of the interlock has refused the part.
+      description: The interlock's answer about the part that an image shows, at the moment after the image was recorded.
+      required:
+        - allowed
+        - refusal
+        - detail
     InviteRequest:
       type: object
       properties: {}
@@ -15615,6 +15687,14 @@ components:
         noSerial:
           type: boolean
           description: Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
+        trigger:
+          type: string
+          description: 'For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part.'
+        delay:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+          example: 1.5s
       description: The source of a new camera.
     NewDisposition:
       type: object
@@ -15794,6 +15874,9 @@ components:
           allOf:
             - $ref: '#/components/schemas/ClassEvidence'
           description: Absent unless a classifier has flagged the object.
+        region:
+          type: string
+          description: The name of the object's region. It is set only in InspectImageResponse, which lists the objects of all regions.
       description: The result for one of the objects in an image.
       required:
         - number
@@ -15804,6 +15887,7 @@ components:
         - values
         - finderClass
         - finderScore
+        - region
     ObjectRule:
       type: object
       properties:
@@ -16595,7 +16679,7 @@ components:
       properties:
         code:
           type: string
-          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more.
+          description: Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG, NOT_LISTED and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more.
         subject:
           type: string
           description: For a station that is not ready, the camera, view or recipe that the problem is about. May be empty.

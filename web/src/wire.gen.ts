@@ -15,7 +15,7 @@ export interface paths {
         put?: never;
         /**
          * Inspect image
-         * @description Inspects the JPEG or PNG file in the body with a recipe, and returns the verdict once the result is recorded. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
+         * @description Inspects the image file in the body with a recipe, and returns the verdict once the result is recorded. The body is a JPEG, PNG, BMP or TIFF file, or a form with one such file, and may be compressed with gzip. A form's text fields count as parameters. A damaged image is recorded as UNDETERMINED. Treat the part as not good after any status but 200. The parameter `recipe` is required.
          */
         post: operations["inspectImage"];
         delete?: never;
@@ -3811,6 +3811,11 @@ export interface components {
             recent: components["schemas"]["Verdict"][];
             /** @description Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file. */
             serialFromName?: boolean;
+            /**
+             * @description The stated time by which an IP camera's pictures arrive late. Absent if none is stated.
+             * @example 1.5s
+             */
+            delay: string | null;
         };
         /** @description An alarm, as it was when it was raised or cleared. */
         Alarm: {
@@ -4198,10 +4203,16 @@ export interface components {
              * @description The frame rate. It applies only if trigger is "free".
              */
             rate?: number;
+            /** @description For a USB or IP camera, this is "free" or "software", and only `delay` may be set beside it. */
             trigger?: string;
             region?: components["schemas"]["PixelRect"];
             /** @description For a watched folder, which has no other setting: whether its frames are sent without the file's name as serial. */
             noSerial?: boolean;
+            /**
+             * @description For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+             * @example 1.5s
+             */
+            delay?: string;
         };
         /** @description A numeric feature of a camera. */
         CameraNumber: {
@@ -6164,7 +6175,7 @@ export interface components {
         };
         /** @description The recorded result of one image. */
         InspectImageResponse: {
-            /** @description The image's verdict. To learn whether the part may move on, ask the interlock. */
+            /** @description The image's verdict. To learn whether the part may move on, see `interlock`. */
             verdict: components["schemas"]["Verdict"];
             /** @description An upper-case code, such as DEFECT or DEADLINE. It is empty for a plain PASS. */
             reason: string;
@@ -6188,6 +6199,10 @@ export interface components {
             repeated: boolean;
             /** @description The revision of the recipe that judged the image. */
             recipe: components["schemas"]["RecipeRef"] | null;
+            /** @description The objects that the recipe has found and judged one by one, including the good ones. */
+            objects: components["schemas"]["ObjectResult"][];
+            /** @description Whether the part may move on. Absent unless the request has set `interlock`. */
+            interlock?: components["schemas"]["InterlockAnswer"];
         };
         /** @description A multipart form. */
         InstallAddonForm: {
@@ -6200,6 +6215,17 @@ export interface components {
             id: string;
             /** @description A warning for each running node that does not have the files yet. Such a node keeps trying to fetch them. */
             warnings: string[];
+        };
+        /** @description The interlock's answer about the part that an image shows, at the moment after the image was recorded. */
+        InterlockAnswer: {
+            /** @description The part may pass only if this is true. */
+            allowed: boolean;
+            /** @description Why the part may not pass. It has the values of CheckInterlockResponse.refusal, or is UNAVAILABLE if the interlock could not answer. Empty if the part may pass. */
+            refusal: string;
+            /** @description A human-readable explanation of the refusal, and of what to do next. */
+            detail: string;
+            /** @description A machine-readable form of `detail`, if a rule of the interlock has refused the part. */
+            problem?: components["schemas"]["Problem"];
         };
         InviteRequest: Record<string, never>;
         InviteResponse: {
@@ -7042,6 +7068,13 @@ export interface components {
             paced?: boolean;
             /** @description Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial. */
             noSerial?: boolean;
+            /** @description For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part. */
+            trigger?: string;
+            /**
+             * @description For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+             * @example 1.5s
+             */
+            delay?: string;
         };
         /** @description An operator's decision that is to be recorded. */
         NewDisposition: {
@@ -7158,6 +7191,8 @@ export interface components {
             finderScore: number;
             /** @description Absent unless a classifier has flagged the object. */
             classEvidence?: components["schemas"]["ClassEvidence"];
+            /** @description The name of the object's region. It is set only in InspectImageResponse, which lists the objects of all regions. */
+            region: string;
         };
         /** @description Says which objects a region stands for, and how they are cut out. */
         ObjectRule: {
@@ -7618,7 +7653,7 @@ export interface components {
         };
         /** @description A machine-readable problem, which a client can display in its own language. */
         Problem: {
-            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more. */
+            /** @description Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING, CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG, NOT_LISTED and TAKEOVER. Warnings, objections, reasons and refusals have further codes, and a later version may add more. */
             code: string;
             /** @description For a station that is not ready, the camera, view or recipe that the problem is about. May be empty. */
             subject: string;
@@ -10663,6 +10698,7 @@ export type ImportProductResponse = components['schemas']['ImportProductResponse
 export type InspectImageResponse = components['schemas']['InspectImageResponse'];
 export type InstallAddonForm = components['schemas']['InstallAddonForm'];
 export type InstallAddonResponse = components['schemas']['InstallAddonResponse'];
+export type InterlockAnswer = components['schemas']['InterlockAnswer'];
 export type InviteRequest = components['schemas']['InviteRequest'];
 export type InviteResponse = components['schemas']['InviteResponse'];
 export type IoModule = components['schemas']['IoModule'];
@@ -10993,7 +11029,7 @@ export interface operations {
                 station?: string;
                 /** @description The camera. It defaults to the credential's camera, or else to the credential's name, or else to "local". */
                 camera?: string;
-                /** @description Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused. */
+                /** @description Any text of up to 128 bytes that is unique for this camera, such as a UUID. If a call repeats the key, any node returns the recorded result. A call with the same key but another image, serial or recipe is refused. The header Idempotency-Key does the same, over both gRPC and HTTP. */
                 idempotency_key?: string;
                 /** @description The time since the image was taken. Update it when you repeat the call. Without it, the image counts as just taken. */
                 age?: string;
@@ -11007,6 +11043,8 @@ export interface operations {
                 camera_serial?: string;
                 /** @description True for a test image, which is recorded separately from production and lets no part pass. */
                 simulated?: boolean;
+                /** @description Also ask the interlock whether the image's part may move on, and return the answer in `interlock`. */
+                interlock?: boolean;
             };
             header?: {
                 /** @description Another way to give `idempotency_key`. */
@@ -11020,6 +11058,12 @@ export interface operations {
                 "application/octet-stream": string;
                 "image/jpeg": string;
                 "image/png": string;
+                "image/bmp": string;
+                "image/tiff": string;
+                "multipart/form-data": {
+                    /** Format: binary */
+                    file: string;
+                };
             };
         };
         responses: {
@@ -11045,8 +11089,17 @@ export interface operations {
                     "application/json": components["schemas"]["Error"];
                 };
             };
-            /** @description The image is larger than limits.frame_bytes. */
+            /** @description The image is or unpacks to more than limits.frame_bytes. */
             413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The body is not one image file of 8 bits. Nothing was recorded. */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -11056,7 +11109,7 @@ export interface operations {
             };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
-            /** @description The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key. */
+            /** @description The node is full or has lost its database, or the result is not recorded yet. Repeat the call with the same idempotency key. */
             503: {
                 headers: {
                     [name: string]: unknown;

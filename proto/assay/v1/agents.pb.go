@@ -1098,8 +1098,10 @@ type AgentCamera struct {
 	Recent []Verdict `protobuf:"varint,19,rep,packed,name=recent,proto3,enum=assay.v1.Verdict" json:"recent,omitempty"`
 	// Whether each file's name is sent as the part's serial. Present only for a watched folder without a CSV file.
 	SerialFromName *bool `protobuf:"varint,20,opt,name=serial_from_name,json=serialFromName,proto3,oneof" json:"serial_from_name,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The stated time by which an IP camera's pictures arrive late. Absent if none is stated.
+	Delay         *durationpb.Duration `protobuf:"bytes,21,opt,name=delay,proto3" json:"delay,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AgentCamera) Reset() {
@@ -1270,6 +1272,13 @@ func (x *AgentCamera) GetSerialFromName() bool {
 		return *x.SerialFromName
 	}
 	return false
+}
+
+func (x *AgentCamera) GetDelay() *durationpb.Duration {
+	if x != nil {
+		return x.Delay
+	}
+	return nil
 }
 
 type ListAgentsResponse struct {
@@ -1856,11 +1865,14 @@ type CameraChange struct {
 	Exposure *float64               `protobuf:"fixed64,1,opt,name=exposure,proto3,oneof" json:"exposure,omitempty"`
 	Gain     *float64               `protobuf:"fixed64,2,opt,name=gain,proto3,oneof" json:"gain,omitempty"`
 	// The frame rate. It applies only if trigger is "free".
-	Rate    *float64   `protobuf:"fixed64,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
+	Rate *float64 `protobuf:"fixed64,3,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
+	// For a USB or IP camera, this is "free" or "software", and only `delay` may be set beside it.
 	Trigger string     `protobuf:"bytes,4,opt,name=trigger,proto3" json:"trigger,omitempty"`
 	Region  *PixelRect `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
 	// For a watched folder, which has no other setting: whether its frames are sent without the file's name as serial.
-	NoSerial      *bool `protobuf:"varint,6,opt,name=no_serial,json=noSerial,proto3,oneof" json:"no_serial,omitempty"`
+	NoSerial *bool `protobuf:"varint,6,opt,name=no_serial,json=noSerial,proto3,oneof" json:"no_serial,omitempty"`
+	// For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+	Delay         *durationpb.Duration `protobuf:"bytes,7,opt,name=delay,proto3" json:"delay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1935,6 +1947,13 @@ func (x *CameraChange) GetNoSerial() bool {
 		return *x.NoSerial
 	}
 	return false
+}
+
+func (x *CameraChange) GetDelay() *durationpb.Duration {
+	if x != nil {
+		return x.Delay
+	}
+	return nil
 }
 
 // Temporary camera settings. They let a user take test images before putting the settings into production with a
@@ -2367,7 +2386,12 @@ type NewCamera struct {
 	// Set this for a folder of sample images. The files are then sent only as fast as the node can inspect them.
 	Paced bool `protobuf:"varint,6,opt,name=paced,proto3" json:"paced,omitempty"`
 	// Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
-	NoSerial      bool `protobuf:"varint,7,opt,name=no_serial,json=noSerial,proto3" json:"no_serial,omitempty"`
+	NoSerial bool `protobuf:"varint,7,opt,name=no_serial,json=noSerial,proto3" json:"no_serial,omitempty"`
+	// For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default,
+	// each of its frames counts as a part.
+	Trigger string `protobuf:"bytes,20,opt,name=trigger,proto3" json:"trigger,omitempty"`
+	// For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
+	Delay         *durationpb.Duration `protobuf:"bytes,21,opt,name=delay,proto3" json:"delay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2449,6 +2473,20 @@ func (x *NewCamera) GetNoSerial() bool {
 		return x.NoSerial
 	}
 	return false
+}
+
+func (x *NewCamera) GetTrigger() string {
+	if x != nil {
+		return x.Trigger
+	}
+	return ""
+}
+
+func (x *NewCamera) GetDelay() *durationpb.Duration {
+	if x != nil {
+		return x.Delay
+	}
+	return nil
 }
 
 type AddCameraRequest struct {
@@ -2629,7 +2667,7 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x06silent\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06silent\x12\x18\n" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x17\n" +
 	"\acan_add\x18\a \x01(\bR\x06canAdd\x12/\n" +
-	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\xc5\x04\n" +
+	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\xf6\x04\n" +
 	"\vAgentCamera\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2651,7 +2689,8 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x06frames\x18\x11 \x01(\x04R\x06frames\x12\x12\n" +
 	"\x04lost\x18\x12 \x01(\x04R\x04lost\x12)\n" +
 	"\x06recent\x18\x13 \x03(\x0e2\x11.assay.v1.VerdictR\x06recent\x12-\n" +
-	"\x10serial_from_name\x18\x14 \x01(\bH\x00R\x0eserialFromName\x88\x01\x01B\x13\n" +
+	"\x10serial_from_name\x18\x14 \x01(\bH\x00R\x0eserialFromName\x88\x01\x01\x12/\n" +
+	"\x05delay\x18\x15 \x01(\v2\x19.google.protobuf.DurationR\x05delayB\x13\n" +
 	"\x11_serial_from_name\"u\n" +
 	"\x12ListAgentsResponse\x12'\n" +
 	"\x06agents\x18\x01 \x03(\v2\x0f.assay.v1.AgentR\x06agents\x12 \n" +
@@ -2701,14 +2740,15 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x05notes\x18\n" +
 	" \x03(\tR\x05notes\x12\x1b\n" +
 	"\tuser_sets\x18\v \x03(\tR\buserSets\x12'\n" +
-	"\x0frecipe_settings\x18\f \x01(\tR\x0erecipeSettings\"\xf7\x01\n" +
+	"\x0frecipe_settings\x18\f \x01(\tR\x0erecipeSettings\"\xa8\x02\n" +
 	"\fCameraChange\x12\x1f\n" +
 	"\bexposure\x18\x01 \x01(\x01H\x00R\bexposure\x88\x01\x01\x12\x17\n" +
 	"\x04gain\x18\x02 \x01(\x01H\x01R\x04gain\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x03 \x01(\x01H\x02R\x04rate\x88\x01\x01\x12\x18\n" +
 	"\atrigger\x18\x04 \x01(\tR\atrigger\x12+\n" +
 	"\x06region\x18\x05 \x01(\v2\x13.assay.v1.PixelRectR\x06region\x12 \n" +
-	"\tno_serial\x18\x06 \x01(\bH\x03R\bnoSerial\x88\x01\x01B\v\n" +
+	"\tno_serial\x18\x06 \x01(\bH\x03R\bnoSerial\x88\x01\x01\x12/\n" +
+	"\x05delay\x18\a \x01(\v2\x19.google.protobuf.DurationR\x05delayB\v\n" +
 	"\t_exposureB\a\n" +
 	"\x05_gainB\a\n" +
 	"\x05_rateB\f\n" +
@@ -2741,7 +2781,7 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x04busy\x18\x06 \x01(\bR\x04busy\"`\n" +
 	"\x13ListDevicesResponse\x12/\n" +
 	"\adevices\x18\x01 \x03(\v2\x15.assay.v1.FoundDeviceR\adevices\x12\x18\n" +
-	"\aproblem\x18\x02 \x01(\tR\aproblem\"\xae\x01\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\"\xf9\x01\n" +
 	"\tNewCamera\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x12\n" +
@@ -2749,7 +2789,9 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x12\n" +
 	"\x04view\x18\x05 \x01(\tR\x04view\x12\x14\n" +
 	"\x05paced\x18\x06 \x01(\bR\x05paced\x12\x1b\n" +
-	"\tno_serial\x18\a \x01(\bR\bnoSerial\"\xde\x01\n" +
+	"\tno_serial\x18\a \x01(\bR\bnoSerial\x12\x18\n" +
+	"\atrigger\x18\x14 \x01(\tR\atrigger\x12/\n" +
+	"\x05delay\x18\x15 \x01(\v2\x19.google.protobuf.DurationR\x05delay\"\xde\x01\n" +
 	"\x10AddCameraRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -2841,52 +2883,55 @@ var file_assay_v1_agents_proto_depIdxs = []int32{
 	30, // 14: assay.v1.Agent.silent:type_name -> google.protobuf.Duration
 	14, // 15: assay.v1.Agent.cameras:type_name -> assay.v1.AgentCamera
 	31, // 16: assay.v1.AgentCamera.recent:type_name -> assay.v1.Verdict
-	13, // 17: assay.v1.ListAgentsResponse.agents:type_name -> assay.v1.Agent
-	16, // 18: assay.v1.PreviewCommand.region:type_name -> assay.v1.PixelRect
-	16, // 19: assay.v1.PreviewCommand.zoom:type_name -> assay.v1.PixelRect
-	30, // 20: assay.v1.CameraPreview.age:type_name -> google.protobuf.Duration
-	16, // 21: assay.v1.CameraPreview.shown:type_name -> assay.v1.PixelRect
-	16, // 22: assay.v1.CameraPreview.region:type_name -> assay.v1.PixelRect
-	19, // 23: assay.v1.CameraSettings.exposure:type_name -> assay.v1.CameraNumber
-	19, // 24: assay.v1.CameraSettings.gain:type_name -> assay.v1.CameraNumber
-	19, // 25: assay.v1.CameraSettings.rate:type_name -> assay.v1.CameraNumber
-	19, // 26: assay.v1.CameraSettings.x:type_name -> assay.v1.CameraNumber
-	19, // 27: assay.v1.CameraSettings.y:type_name -> assay.v1.CameraNumber
-	19, // 28: assay.v1.CameraSettings.width:type_name -> assay.v1.CameraNumber
-	19, // 29: assay.v1.CameraSettings.height:type_name -> assay.v1.CameraNumber
-	16, // 30: assay.v1.CameraChange.region:type_name -> assay.v1.PixelRect
-	30, // 31: assay.v1.CameraTrial.duration:type_name -> google.protobuf.Duration
-	21, // 32: assay.v1.ChangeCameraRequest.settings:type_name -> assay.v1.CameraChange
-	22, // 33: assay.v1.ChangeCameraRequest.trial:type_name -> assay.v1.CameraTrial
-	26, // 34: assay.v1.ListDevicesResponse.devices:type_name -> assay.v1.FoundDevice
-	28, // 35: assay.v1.AddCameraRequest.source:type_name -> assay.v1.NewCamera
-	4,  // 36: assay.v1.AgentService.Attach:input_type -> assay.v1.AttachRequest
-	6,  // 37: assay.v1.AgentService.ListAttachedAgents:input_type -> assay.v1.ListAttachedAgentsRequest
-	9,  // 38: assay.v1.AgentService.ForwardCommand:input_type -> assay.v1.ForwardCommandRequest
-	0,  // 39: assay.v1.CameraService.ListAgents:input_type -> assay.v1.ListAgentsRequest
-	1,  // 40: assay.v1.CameraService.ListDevices:input_type -> assay.v1.ListDevicesRequest
-	29, // 41: assay.v1.CameraService.AddCamera:input_type -> assay.v1.AddCameraRequest
-	3,  // 42: assay.v1.CameraService.GetPreview:input_type -> assay.v1.GetPreviewRequest
-	2,  // 43: assay.v1.CameraService.GetCameraSettings:input_type -> assay.v1.GetCameraSettingsRequest
-	23, // 44: assay.v1.CameraService.ChangeCamera:input_type -> assay.v1.ChangeCameraRequest
-	24, // 45: assay.v1.CameraService.TriggerCamera:input_type -> assay.v1.CameraActionRequest
-	24, // 46: assay.v1.CameraService.RemoveCamera:input_type -> assay.v1.CameraActionRequest
-	5,  // 47: assay.v1.AgentService.Attach:output_type -> assay.v1.AttachResponse
-	7,  // 48: assay.v1.AgentService.ListAttachedAgents:output_type -> assay.v1.ListAttachedAgentsResponse
-	10, // 49: assay.v1.AgentService.ForwardCommand:output_type -> assay.v1.ForwardCommandResponse
-	15, // 50: assay.v1.CameraService.ListAgents:output_type -> assay.v1.ListAgentsResponse
-	27, // 51: assay.v1.CameraService.ListDevices:output_type -> assay.v1.ListDevicesResponse
-	25, // 52: assay.v1.CameraService.AddCamera:output_type -> assay.v1.CameraActionResponse
-	18, // 53: assay.v1.CameraService.GetPreview:output_type -> assay.v1.CameraPreview
-	20, // 54: assay.v1.CameraService.GetCameraSettings:output_type -> assay.v1.CameraSettings
-	25, // 55: assay.v1.CameraService.ChangeCamera:output_type -> assay.v1.CameraActionResponse
-	25, // 56: assay.v1.CameraService.TriggerCamera:output_type -> assay.v1.CameraActionResponse
-	25, // 57: assay.v1.CameraService.RemoveCamera:output_type -> assay.v1.CameraActionResponse
-	47, // [47:58] is the sub-list for method output_type
-	36, // [36:47] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	30, // 17: assay.v1.AgentCamera.delay:type_name -> google.protobuf.Duration
+	13, // 18: assay.v1.ListAgentsResponse.agents:type_name -> assay.v1.Agent
+	16, // 19: assay.v1.PreviewCommand.region:type_name -> assay.v1.PixelRect
+	16, // 20: assay.v1.PreviewCommand.zoom:type_name -> assay.v1.PixelRect
+	30, // 21: assay.v1.CameraPreview.age:type_name -> google.protobuf.Duration
+	16, // 22: assay.v1.CameraPreview.shown:type_name -> assay.v1.PixelRect
+	16, // 23: assay.v1.CameraPreview.region:type_name -> assay.v1.PixelRect
+	19, // 24: assay.v1.CameraSettings.exposure:type_name -> assay.v1.CameraNumber
+	19, // 25: assay.v1.CameraSettings.gain:type_name -> assay.v1.CameraNumber
+	19, // 26: assay.v1.CameraSettings.rate:type_name -> assay.v1.CameraNumber
+	19, // 27: assay.v1.CameraSettings.x:type_name -> assay.v1.CameraNumber
+	19, // 28: assay.v1.CameraSettings.y:type_name -> assay.v1.CameraNumber
+	19, // 29: assay.v1.CameraSettings.width:type_name -> assay.v1.CameraNumber
+	19, // 30: assay.v1.CameraSettings.height:type_name -> assay.v1.CameraNumber
+	16, // 31: assay.v1.CameraChange.region:type_name -> assay.v1.PixelRect
+	30, // 32: assay.v1.CameraChange.delay:type_name -> google.protobuf.Duration
+	30, // 33: assay.v1.CameraTrial.duration:type_name -> google.protobuf.Duration
+	21, // 34: assay.v1.ChangeCameraRequest.settings:type_name -> assay.v1.CameraChange
+	22, // 35: assay.v1.ChangeCameraRequest.trial:type_name -> assay.v1.CameraTrial
+	26, // 36: assay.v1.ListDevicesResponse.devices:type_name -> assay.v1.FoundDevice
+	30, // 37: assay.v1.NewCamera.delay:type_name -> google.protobuf.Duration
+	28, // 38: assay.v1.AddCameraRequest.source:type_name -> assay.v1.NewCamera
+	4,  // 39: assay.v1.AgentService.Attach:input_type -> assay.v1.AttachRequest
+	6,  // 40: assay.v1.AgentService.ListAttachedAgents:input_type -> assay.v1.ListAttachedAgentsRequest
+	9,  // 41: assay.v1.AgentService.ForwardCommand:input_type -> assay.v1.ForwardCommandRequest
+	0,  // 42: assay.v1.CameraService.ListAgents:input_type -> assay.v1.ListAgentsRequest
+	1,  // 43: assay.v1.CameraService.ListDevices:input_type -> assay.v1.ListDevicesRequest
+	29, // 44: assay.v1.CameraService.AddCamera:input_type -> assay.v1.AddCameraRequest
+	3,  // 45: assay.v1.CameraService.GetPreview:input_type -> assay.v1.GetPreviewRequest
+	2,  // 46: assay.v1.CameraService.GetCameraSettings:input_type -> assay.v1.GetCameraSettingsRequest
+	23, // 47: assay.v1.CameraService.ChangeCamera:input_type -> assay.v1.ChangeCameraRequest
+	24, // 48: assay.v1.CameraService.TriggerCamera:input_type -> assay.v1.CameraActionRequest
+	24, // 49: assay.v1.CameraService.RemoveCamera:input_type -> assay.v1.CameraActionRequest
+	5,  // 50: assay.v1.AgentService.Attach:output_type -> assay.v1.AttachResponse
+	7,  // 51: assay.v1.AgentService.ListAttachedAgents:output_type -> assay.v1.ListAttachedAgentsResponse
+	10, // 52: assay.v1.AgentService.ForwardCommand:output_type -> assay.v1.ForwardCommandResponse
+	15, // 53: assay.v1.CameraService.ListAgents:output_type -> assay.v1.ListAgentsResponse
+	27, // 54: assay.v1.CameraService.ListDevices:output_type -> assay.v1.ListDevicesResponse
+	25, // 55: assay.v1.CameraService.AddCamera:output_type -> assay.v1.CameraActionResponse
+	18, // 56: assay.v1.CameraService.GetPreview:output_type -> assay.v1.CameraPreview
+	20, // 57: assay.v1.CameraService.GetCameraSettings:output_type -> assay.v1.CameraSettings
+	25, // 58: assay.v1.CameraService.ChangeCamera:output_type -> assay.v1.CameraActionResponse
+	25, // 59: assay.v1.CameraService.TriggerCamera:output_type -> assay.v1.CameraActionResponse
+	25, // 60: assay.v1.CameraService.RemoveCamera:output_type -> assay.v1.CameraActionResponse
+	50, // [50:61] is the sub-list for method output_type
+	39, // [39:50] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_agents_proto_init() }

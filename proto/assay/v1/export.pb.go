@@ -175,7 +175,11 @@ type ExportSummary struct {
 	Rows int64 `protobuf:"varint,1,opt,name=rows,proto3" json:"rows,omitempty"`
 	// Counts the reviewed results that were skipped as unusable for training, by reason. It is set only for the "labels"
 	// table.
-	LeftOut       map[string]int64 `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	LeftOut map[string]int64 `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The number of exported boxes that are so thin that Ultralytics drops them when it trains at an input of 640 px.
+	ThinBoxes int64 `protobuf:"varint,3,opt,name=thin_boxes,json=thinBoxes,proto3" json:"thin_boxes,omitempty"`
+	// Tells a person about `thin_boxes`. Empty if there are none.
+	Warning       string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -224,6 +228,20 @@ func (x *ExportSummary) GetLeftOut() map[string]int64 {
 	return nil
 }
 
+func (x *ExportSummary) GetThinBoxes() int64 {
+	if x != nil {
+		return x.ThinBoxes
+	}
+	return 0
+}
+
+func (x *ExportSummary) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 var File_assay_v1_export_proto protoreflect.FileDescriptor
 
 const file_assay_v1_export_proto_rawDesc = "" +
@@ -236,10 +254,13 @@ const file_assay_v1_export_proto_rawDesc = "" +
 	"\x0eExportResponse\x12\x16\n" +
 	"\x05chunk\x18\x01 \x01(\fH\x00R\x05chunk\x123\n" +
 	"\asummary\x18\x02 \x01(\v2\x17.assay.v1.ExportSummaryH\x00R\asummaryB\t\n" +
-	"\amessage\"\xa0\x01\n" +
+	"\amessage\"\xd9\x01\n" +
 	"\rExportSummary\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x03R\x04rows\x12?\n" +
-	"\bleft_out\x18\x02 \x03(\v2$.assay.v1.ExportSummary.LeftOutEntryR\aleftOut\x1a:\n" +
+	"\bleft_out\x18\x02 \x03(\v2$.assay.v1.ExportSummary.LeftOutEntryR\aleftOut\x12\x1d\n" +
+	"\n" +
+	"thin_boxes\x18\x03 \x01(\x03R\tthinBoxes\x12\x18\n" +
+	"\awarning\x18\x04 \x01(\tR\awarning\x1a:\n" +
 	"\fLeftOutEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x012X\n" +

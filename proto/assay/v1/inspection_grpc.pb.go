@@ -51,9 +51,10 @@ type InspectionServiceClient interface {
 	Inspect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[InspectRequest, InspectResponse], error)
 	// Inspects one image, and returns its verdict once the result is recorded. Over HTTP, this is POST /v1/inspect.
 	// A damaged image is recorded as UNDETERMINED, and is not an error. Treat the part as not good after any error:
-	// INVALID_ARGUMENT for a missing or invalid field, NOT_FOUND for an unknown recipe, FAILED_PRECONDITION for an armed
-	// station, ALREADY_EXISTS for a reused idempotency key, and RESOURCE_EXHAUSTED if the image is too large or the node
-	// is full. UNAVAILABLE means that the result is not recorded yet, so repeat the call with the same idempotency key.
+	// INVALID_ARGUMENT for a missing or invalid field, or for bytes that are not one image file, NOT_FOUND for an unknown
+	// recipe, FAILED_PRECONDITION for an armed station, ALREADY_EXISTS for a reused idempotency key, and
+	// RESOURCE_EXHAUSTED if the image is too large or the node is full. UNAVAILABLE means that the result is not recorded
+	// yet, or that the node has lost its cluster's database, so repeat the call with the same idempotency key.
 	InspectImage(ctx context.Context, in *InspectImageRequest, opts ...grpc.CallOption) (*InspectImageResponse, error)
 }
 
@@ -103,9 +104,10 @@ type InspectionServiceServer interface {
 	Inspect(grpc.BidiStreamingServer[InspectRequest, InspectResponse]) error
 	// Inspects one image, and returns its verdict once the result is recorded. Over HTTP, this is POST /v1/inspect.
 	// A damaged image is recorded as UNDETERMINED, and is not an error. Treat the part as not good after any error:
-	// INVALID_ARGUMENT for a missing or invalid field, NOT_FOUND for an unknown recipe, FAILED_PRECONDITION for an armed
-	// station, ALREADY_EXISTS for a reused idempotency key, and RESOURCE_EXHAUSTED if the image is too large or the node
-	// is full. UNAVAILABLE means that the result is not recorded yet, so repeat the call with the same idempotency key.
+	// INVALID_ARGUMENT for a missing or invalid field, or for bytes that are not one image file, NOT_FOUND for an unknown
+	// recipe, FAILED_PRECONDITION for an armed station, ALREADY_EXISTS for a reused idempotency key, and
+	// RESOURCE_EXHAUSTED if the image is too large or the node is full. UNAVAILABLE means that the result is not recorded
+	// yet, or that the node has lost its cluster's database, so repeat the call with the same idempotency key.
 	InspectImage(context.Context, *InspectImageRequest) (*InspectImageResponse, error)
 	mustEmbedUnimplementedInspectionServiceServer()
 }

@@ -55,6 +55,8 @@ const (
 	Right_RIGHT_AUTHENTICATED Right = 13
 	// No credential is needed.
 	Right_RIGHT_PUBLIC Right = 14
+	// Ask whether a part may pass. Every role that may send frames or read results has this right.
+	Right_RIGHT_ASK_INTERLOCK Right = 15
 )
 
 // Enum value maps for Right.
@@ -75,6 +77,7 @@ var (
 		12: "RIGHT_JOIN",
 		13: "RIGHT_AUTHENTICATED",
 		14: "RIGHT_PUBLIC",
+		15: "RIGHT_ASK_INTERLOCK",
 	}
 	Right_value = map[string]int32{
 		"RIGHT_UNSPECIFIED":   0,
@@ -92,6 +95,7 @@ var (
 		"RIGHT_JOIN":          12,
 		"RIGHT_AUTHENTICATED": 13,
 		"RIGHT_PUBLIC":        14,
+		"RIGHT_ASK_INTERLOCK": 15,
 	}
 )
 
@@ -287,7 +291,7 @@ const file_assay_v1_options_proto_rawDesc = "" +
 	"\x05scope\x18\x02 \x01(\x0e2\x0f.assay.v1.ScopeR\x05scope\x12#\n" +
 	"\rline_critical\x18\x03 \x01(\bR\flineCritical\x12!\n" +
 	"\flong_running\x18\x04 \x01(\bR\vlongRunning\x12\x14\n" +
-	"\x05query\x18\x05 \x03(\tR\x05query*\xa2\x02\n" +
+	"\x05query\x18\x05 \x03(\tR\x05query*\xbb\x02\n" +
 	"\x05Right\x12\x15\n" +
 	"\x11RIGHT_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10RIGHT_ADMINISTER\x10\x01\x12\x11\n" +
@@ -307,7 +311,8 @@ const file_assay_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"RIGHT_JOIN\x10\f\x12\x17\n" +
 	"\x13RIGHT_AUTHENTICATED\x10\r\x12\x10\n" +
-	"\fRIGHT_PUBLIC\x10\x0e*9\n" +
+	"\fRIGHT_PUBLIC\x10\x0e\x12\x17\n" +
+	"\x13RIGHT_ASK_INTERLOCK\x10\x0f*9\n" +
 	"\x05Scope\x12\x0e\n" +
 	"\n" +
 	"SCOPE_NODE\x10\x00\x12\x0e\n" +

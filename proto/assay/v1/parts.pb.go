@@ -2846,7 +2846,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12v\n" +
 	"\x0fListPartChanges\x12 .assay.v1.ListPartChangesRequest\x1a\x1c.assay.v1.WatchPartsResponse\"#\x8a\xb5\x18\x06\b\x04\x10\x01 \x01\x82\xd3\xe4\x93\x02\x13\x12\x11/v1/parts/changes\x12_\n" +
 	"\x0eCheckInterlock\x12\x1f.assay.v1.CheckInterlockRequest\x1a .assay.v1.CheckInterlockResponse\"\n" +
-	"\x8a\xb5\x18\x06\b\x04\x10\x01\x18\x01\x12n\n" +
+	"\x8a\xb5\x18\x06\b\x0f\x10\x01\x18\x01\x12n\n" +
 	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\"(\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/parts/{id}/serial\x12\x9b\x01\n" +
 	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\".\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/parts/{id}/dispositions\x12m\n" +
 	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\"\x1e\x8a\xb5\x18\x04\b\x06\x10\x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/repairs\x12e\n" +

@@ -49,6 +49,7 @@ type PartServiceClient interface {
 	// least once, each with the part's current state.
 	ListPartChanges(ctx context.Context, in *ListPartChangesRequest, opts ...grpc.CallOption) (*WatchPartsResponse, error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
+	// A camera's key may ask about the stations to which it may send frames.
 	CheckInterlock(ctx context.Context, in *CheckInterlockRequest, opts ...grpc.CallOption) (*CheckInterlockResponse, error)
 	// Assigns a serial number to a part that was inspected without one. All frames of that inspection get the serial,
 	// including frames that arrive later. The call is idempotent. Returns NOT_FOUND for an unknown part, and
@@ -195,6 +196,7 @@ type PartServiceServer interface {
 	// least once, each with the part's current state.
 	ListPartChanges(context.Context, *ListPartChangesRequest) (*WatchPartsResponse, error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
+	// A camera's key may ask about the stations to which it may send frames.
 	CheckInterlock(context.Context, *CheckInterlockRequest) (*CheckInterlockResponse, error)
 	// Assigns a serial number to a part that was inspected without one. All frames of that inspection get the serial,
 	// including frames that arrive later. The call is idempotent. Returns NOT_FOUND for an unknown part, and

@@ -1029,6 +1029,8 @@ type ObjectResult struct {
 	FinderScore float64 `protobuf:"fixed64,8,opt,name=finder_score,json=finderScore,proto3" json:"finder_score,omitempty"`
 	// Absent unless a classifier has flagged the object.
 	ClassEvidence *ClassEvidence `protobuf:"bytes,9,opt,name=class_evidence,json=classEvidence,proto3,oneof" json:"class_evidence,omitempty"`
+	// The name of the object's region. It is set only in InspectImageResponse, which lists the objects of all regions.
+	Region        string `protobuf:"bytes,39,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1124,6 +1126,13 @@ func (x *ObjectResult) GetClassEvidence() *ClassEvidence {
 		return x.ClassEvidence
 	}
 	return nil
+}
+
+func (x *ObjectResult) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
 }
 
 // What helps an operator to give a class to a region that a classifier has flagged.
@@ -2534,7 +2543,8 @@ func (x *Rate) GetOf() int32 {
 type Problem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Identifies the problem. The codes for a station are SETUP, IO_MODULE, NO_CAMERA, CAMERA_FAULT, CAMERA_ADJUSTING,
-	// CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG and TAKEOVER.
+	// CAMERA_NOT_SETTABLE, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE, HOLDER, BACKLOG, NOT_LISTED and
+	// TAKEOVER.
 	// Warnings, objections, reasons and refusals have further codes, and a later version may add more.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	// For a station that is not ready, the camera, view or recipe that the problem is about. May be empty.
@@ -2675,7 +2685,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x0eclass_evidence\x18( \x01(\v2\x17.assay.v1.ClassEvidenceH\x02R\rclassEvidence\x88\x01\x01B\a\n" +
 	"\x05_cellB\b\n" +
 	"\x06_causeB\x11\n" +
-	"\x0f_class_evidence\"\xeb\x02\n" +
+	"\x0f_class_evidence\"\x83\x03\n" +
 	"\fObjectResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x1f\n" +
 	"\x03box\x18\x02 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
@@ -2685,7 +2695,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x06values\x18\x06 \x03(\v2\x13.assay.v1.ToolValueR\x06values\x12!\n" +
 	"\ffinder_class\x18\a \x01(\tR\vfinderClass\x12!\n" +
 	"\ffinder_score\x18\b \x01(\x01R\vfinderScore\x12C\n" +
-	"\x0eclass_evidence\x18\t \x01(\v2\x17.assay.v1.ClassEvidenceH\x00R\rclassEvidence\x88\x01\x01B\x11\n" +
+	"\x0eclass_evidence\x18\t \x01(\v2\x17.assay.v1.ClassEvidenceH\x00R\rclassEvidence\x88\x01\x01\x12\x16\n" +
+	"\x06region\x18' \x01(\tR\x06regionB\x11\n" +
 	"\x0f_class_evidence\"E\n" +
 	"\rClassEvidence\x12\x1c\n" +
 	"\tlikeliest\x18\x01 \x03(\x05R\tlikeliest\x12\x16\n" +

@@ -19,7 +19,7 @@ JOB_CLASS_BULK: JobClass
 JOB_CLASS_BACKGROUND: JobClass
 
 class InspectImageRequest(_message.Message):
-    __slots__ = ("recipe", "image", "serial", "lot", "view", "reference", "run_id", "line", "station", "camera", "idempotency_key", "age", "budget", "camera_settings", "sensor", "camera_serial", "simulated")
+    __slots__ = ("recipe", "image", "serial", "lot", "view", "reference", "run_id", "line", "station", "camera", "idempotency_key", "age", "budget", "camera_settings", "sensor", "camera_serial", "simulated", "interlock")
     RECIPE_FIELD_NUMBER: _ClassVar[int]
     IMAGE_FIELD_NUMBER: _ClassVar[int]
     SERIAL_FIELD_NUMBER: _ClassVar[int]
@@ -37,6 +37,7 @@ class InspectImageRequest(_message.Message):
     SENSOR_FIELD_NUMBER: _ClassVar[int]
     CAMERA_SERIAL_FIELD_NUMBER: _ClassVar[int]
     SIMULATED_FIELD_NUMBER: _ClassVar[int]
+    INTERLOCK_FIELD_NUMBER: _ClassVar[int]
     recipe: str
     image: bytes
     serial: str
@@ -54,10 +55,11 @@ class InspectImageRequest(_message.Message):
     sensor: str
     camera_serial: str
     simulated: bool
-    def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ...) -> None: ...
+    interlock: bool
+    def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ..., interlock: bool = ...) -> None: ...
 
 class InspectImageResponse(_message.Message):
-    __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe")
+    __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe", "objects", "interlock")
     class ValuesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -76,6 +78,8 @@ class InspectImageResponse(_message.Message):
     STATION_FIELD_NUMBER: _ClassVar[int]
     REPEATED_FIELD_NUMBER: _ClassVar[int]
     RECIPE_FIELD_NUMBER: _ClassVar[int]
+    OBJECTS_FIELD_NUMBER: _ClassVar[int]
+    INTERLOCK_FIELD_NUMBER: _ClassVar[int]
     verdict: _types_pb2.Verdict
     reason: str
     detail: str
@@ -87,7 +91,21 @@ class InspectImageResponse(_message.Message):
     station: str
     repeated: bool
     recipe: _types_pb2.RecipeRef
-    def __init__(self, verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., result_id: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[_types_pb2.Defect, _Mapping]]] = ..., values: _Optional[_Mapping[str, _types_pb2.ToolValue]] = ..., codes: _Optional[_Iterable[_Union[_types_pb2.CodeReading, _Mapping]]] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., repeated: bool = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ...) -> None: ...
+    objects: _containers.RepeatedCompositeFieldContainer[_types_pb2.ObjectResult]
+    interlock: InterlockAnswer
+    def __init__(self, verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., result_id: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[_types_pb2.Defect, _Mapping]]] = ..., values: _Optional[_Mapping[str, _types_pb2.ToolValue]] = ..., codes: _Optional[_Iterable[_Union[_types_pb2.CodeReading, _Mapping]]] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., repeated: bool = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., objects: _Optional[_Iterable[_Union[_types_pb2.ObjectResult, _Mapping]]] = ..., interlock: _Optional[_Union[InterlockAnswer, _Mapping]] = ...) -> None: ...
+
+class InterlockAnswer(_message.Message):
+    __slots__ = ("allowed", "refusal", "detail", "problem")
+    ALLOWED_FIELD_NUMBER: _ClassVar[int]
+    REFUSAL_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    allowed: bool
+    refusal: str
+    detail: str
+    problem: _types_pb2.Problem
+    def __init__(self, allowed: bool = ..., refusal: _Optional[str] = ..., detail: _Optional[str] = ..., problem: _Optional[_Union[_types_pb2.Problem, _Mapping]] = ...) -> None: ...
 
 class InspectRequest(_message.Message):
     __slots__ = ("hello", "frame", "announced", "dropped", "state")
@@ -120,7 +138,7 @@ class InspectResponse(_message.Message):
     def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent", "state", "view", "simulated", "settable", "settings_view", "files")
+    __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent", "state", "view", "simulated", "settable", "settings_view", "files", "free_running")
     LINE_FIELD_NUMBER: _ClassVar[int]
     STATION_FIELD_NUMBER: _ClassVar[int]
     CAMERA_FIELD_NUMBER: _ClassVar[int]
@@ -134,6 +152,7 @@ class Hello(_message.Message):
     SETTABLE_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_VIEW_FIELD_NUMBER: _ClassVar[int]
     FILES_FIELD_NUMBER: _ClassVar[int]
+    FREE_RUNNING_FIELD_NUMBER: _ClassVar[int]
     line: str
     station: str
     camera: str
@@ -147,7 +166,8 @@ class Hello(_message.Message):
     settable: bool
     settings_view: str
     files: bool
-    def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., session: _Optional[str] = ..., recipe: _Optional[str] = ..., client: _Optional[str] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ..., view: _Optional[str] = ..., simulated: bool = ..., settable: bool = ..., settings_view: _Optional[str] = ..., files: bool = ...) -> None: ...
+    free_running: bool
+    def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., session: _Optional[str] = ..., recipe: _Optional[str] = ..., client: _Optional[str] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ..., view: _Optional[str] = ..., simulated: bool = ..., settable: bool = ..., settings_view: _Optional[str] = ..., files: bool = ..., free_running: bool = ...) -> None: ...
 
 class CameraState(_message.Message):
     __slots__ = ("fault", "camera_settings", "auto_brightness")

@@ -192,7 +192,7 @@ class RegionResult(_message.Message):
     def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., objects: _Optional[_Iterable[_Union[ObjectResult, _Mapping]]] = ..., class_evidence: _Optional[_Union[ClassEvidence, _Mapping]] = ...) -> None: ...
 
 class ObjectResult(_message.Message):
-    __slots__ = ("number", "box", "score", "verdict", "values", "finder_class", "finder_score", "class_evidence")
+    __slots__ = ("number", "box", "score", "verdict", "values", "finder_class", "finder_score", "class_evidence", "region")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     BOX_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
@@ -202,6 +202,7 @@ class ObjectResult(_message.Message):
     FINDER_CLASS_FIELD_NUMBER: _ClassVar[int]
     FINDER_SCORE_FIELD_NUMBER: _ClassVar[int]
     CLASS_EVIDENCE_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
     number: int
     box: Box
     score: float
@@ -210,7 +211,8 @@ class ObjectResult(_message.Message):
     finder_class: str
     finder_score: float
     class_evidence: ClassEvidence
-    def __init__(self, number: _Optional[int] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., score: _Optional[float] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., finder_class: _Optional[str] = ..., finder_score: _Optional[float] = ..., class_evidence: _Optional[_Union[ClassEvidence, _Mapping]] = ..., **kwargs) -> None: ...
+    region: str
+    def __init__(self, number: _Optional[int] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., score: _Optional[float] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., finder_class: _Optional[str] = ..., finder_score: _Optional[float] = ..., class_evidence: _Optional[_Union[ClassEvidence, _Mapping]] = ..., region: _Optional[str] = ..., **kwargs) -> None: ...
 
 class ClassEvidence(_message.Message):
     __slots__ = ("likeliest", "unsure")

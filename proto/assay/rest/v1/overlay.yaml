@@ -465,13 +465,18 @@ operations:
         application/octet-stream: *binary
         image/jpeg: *binary
         image/png: *binary
+        image/bmp: *binary
+        image/tiff: *binary
+        multipart/form-data:
+          schema: { type: object, required: [file], properties: { file: { type: string, format: binary } } }
     responses:
       "409":
         description: The station is armed, or the idempotency key was used for another image, serial or recipe.
         content: *error
-      "413": { description: The image is larger than limits.frame_bytes., content: *error }
+      "413": { description: The image is or unpacks to more than limits.frame_bytes., content: *error }
+      "415": { description: The body is not one image file of 8 bits. Nothing was recorded., content: *error }
       "503":
-        description: The node is full, or the result is not recorded yet. Repeat the call with the same idempotency key.
+        description: The node is full or has lost its database, or the result is not recorded yet. Repeat the call with the same idempotency key.
         content: *error
       "507": null
   convertImage:
