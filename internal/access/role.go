@@ -13,7 +13,7 @@ type Role string
 
 // The roles that a key may have.
 const (
-	Camera   Role = "camera"   // sends frames
+	Camera   Role = "camera"   // sends frames, and asks the interlock
 	Monitor  Role = "monitor"  // reads node health
 	Viewer   Role = "viewer"   // reads results, images, recipes and models
 	MES      Role = "mes"      // reads like a viewer, and sets job orders and serials
@@ -37,13 +37,14 @@ type Right uint8
 
 // The rights.
 const (
-	Administer Right = iota // manage credentials, PLC ports and backups
-	Maintain                // use profiling and reflection
-	Inspect                 // send frames
-	Observe                 // read the status of the node and its recipes
-	Read                    // read results, images, recipes and models
-	Decide                  // record dispositions on results
-	Repair                  // record repairs
+	Administer   Right = iota // manage credentials, PLC ports and backups
+	Maintain                  // use profiling and reflection
+	Inspect                   // send frames
+	Observe                   // read the status of the node and its recipes
+	Read                      // read results, images, recipes and models
+	AskInterlock              // ask whether a part may pass; every role that may send frames or read results has it
+	Decide                    // record dispositions on results
+	Repair                    // record repairs
 	// Assign allows a caller to request a part's inspection, to set serials, and to resend results to consumers such as
 	// webhooks.
 	Assign
@@ -83,6 +84,8 @@ func (r Role) Grants(right Right) bool {
 		return true
 	case right == Authenticated:
 		return r != ""
+	case right == AskInterlock:
+		return r.Grants(Inspect) || r.Grants(Read)
 	case r == Admin:
 		return !right.nodesOnly()
 	default:

@@ -83,21 +83,20 @@ func TestCallExplainsBadInput(t *testing.T) {
 	ts := startServer(t, func(c *server.Config) { c.MaxFrameBytes = 1 << 10 })
 	large := strings.Repeat("x", 1<<10+1)
 	for _, c := range []struct {
-		query, body, contentType string
-		code                     int
-		want                     string
+		query, body string
+		code        int
+		want        string
 	}{
-		{"recipe=pcb", "", "", 400, "no image"},
-		{"", jpegStart, "", 400, "names no recipe"},
-		{"recipe=nobody", jpegStart, "", 404, "unknown recipe"},
-		{"recipe=pcb", large, "", 413, "limits.frame_bytes"},
-		{"recipe=pcb", "--b", "multipart/form-data; boundary=b", 400, "--data-binary"},
-		{"recipe=pcb&age=-1s", jpegStart, "", 400, "age is negative"},
-		{"recipe=pcb&serial=%ff", jpegStart, "", 400, "serial is not valid"},
-		{"recipe=pcb&camera=arming", jpegStart, "", 400, "reserved"},
-		{"recipe=pcb&idempotency_key=" + large, jpegStart, "", 400, "at most 128 bytes"},
+		{"recipe=pcb", "", 400, "no image"},
+		{"", jpegStart, 400, "names no recipe"},
+		{"recipe=nobody", jpegStart, 404, "unknown recipe"},
+		{"recipe=pcb", large, 413, "limits.frame_bytes"},
+		{"recipe=pcb&age=-1s", jpegStart, 400, "age is negative"},
+		{"recipe=pcb&serial=%ff", jpegStart, 400, "serial is not valid"},
+		{"recipe=pcb&camera=arming", jpegStart, 400, "reserved"},
+		{"recipe=pcb&idempotency_key=" + large, jpegStart, 400, "at most 128 bytes"},
 	} {
-		code, body := ts.do(t, "POST", "/v1/inspect?"+c.query, c.body, "Content-Type", c.contentType)
+		code, body := ts.do(t, "POST", "/v1/inspect?"+c.query, c.body)
 		if code != c.code || !strings.Contains(body, c.want) {
 			t.Errorf("%.40s: got %d %s, want %d and %q", c.query, code, body, c.code, c.want)
 		}

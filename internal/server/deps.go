@@ -126,6 +126,8 @@ type Deps struct {
 	// Recording reports whether the node can store results. It must not block. If it is nil, storing is assumed to
 	// work.
 	Recording func() readiness.RecordingStatus
+	// AdmitCall refuses unary calls while a node of a cluster has no lease. It must not block, and may be nil.
+	AdmitCall func(began time.Time) error
 	// ReadyFlags returns the readiness of the stations in use, and must not block. It may be nil.
 	ReadyFlags func() []readiness.StationStatus
 	// Cluster is required even on a standalone node, which counts as a cluster with one member.

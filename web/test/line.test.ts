@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { firstLine } from '../src/line/api.ts'
 import {
   failsTooOften,
   formatDateAndClock,
@@ -84,4 +85,11 @@ test('the defect map leaves out the faults of a whole box', () => {
   }
   expect(placed({})).toEqual(['missing', 'scratch'])
   expect(placed({ expect: { min: 4, max: 4 } })).toEqual(['scratch'])
+})
+
+test('the page opens on a production line, and not on the calls or the samples', () => {
+  expect(firstLine(['calls', 'line-2', 'samples'])).toBe('line-2')
+  expect(firstLine(['calls', 'samples'])).toBe('samples')
+  expect(firstLine(['calls'])).toBe('calls')
+  expect(firstLine([])).toBeUndefined()
 })

@@ -20,13 +20,18 @@ const (
 	PNM     Kind = "PGM or PPM"
 )
 
-// signatures lists the magic bytes at the start of each file format. The first match wins, and a dot matches any byte.
-var signatures = []struct {
+// signature contains the magic bytes at the start of a file format. A dot matches any byte.
+type signature struct {
 	bytes string
 	kind  Kind
-}{
-	{"\xFF\xD8\xFF", JPEG},
-	{"\x89PNG\r\n\x1a\n", PNG},
+}
+
+const jpegMagic, pngMagic = "\xFF\xD8\xFF", "\x89PNG\r\n\x1a\n"
+
+// signatures lists the formats of images. The first match wins.
+var signatures = []signature{
+	{jpegMagic, JPEG},
+	{pngMagic, PNG},
 	{"BM....\x00\x00\x00\x00", BMP},
 	{"II*\x00", TIFF},
 	{"MM\x00*", TIFF},
@@ -46,8 +51,8 @@ var signatures = []struct {
 	{"SIMPLE  =", "FITS"},
 }
 
-// KindOf detects a file's format by its first bytes.
-func KindOf(data []byte) Kind {
+// match returns the kind of the first signature that data begins with, or Unknown.
+func match(signatures []signature, data []byte) Kind {
 	for _, s := range signatures {
 		if len(data) < len(s.bytes) {
 			continue
@@ -59,6 +64,14 @@ func KindOf(data []byte) Kind {
 		if same {
 			return s.kind
 		}
+	}
+	return Unknown
+}
+
+// KindOf detects a file's format by its first bytes.
+func KindOf(data []byte) Kind {
+	if kind := match(signatures, data); kind != Unknown {
+		return kind
 	}
 	hasMagic := len(data) > 2 && data[0] == 'P' && data[1] >= '1' && data[1] <= '7'
 	if hasMagic && bytes.IndexByte([]byte(" \t\r\n#"), data[2]) >= 0 {

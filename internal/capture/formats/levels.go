@@ -2,6 +2,7 @@ package formats
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -76,14 +77,17 @@ func (l Levels) forHeights(missing float64) Levels {
 // HasMissing reports whether a marker value for missing heights is set.
 func (l Levels) HasMissing() bool { return l.heights }
 
+// ErrNoLevels means that a file has more than 8 bits a sample, and that Options.Levels is not set.
+var ErrNoLevels = errors.New("no levels")
+
 // require returns an error unless the black and white levels are set. The argument describes the image's pixel type for
 // the error message, for example "16 bits".
 func (l Levels) require(samples string) error {
 	if l.White > l.Black {
 		return nil
 	}
-	return fmt.Errorf("%w: samples that are not plain 8 bits (%s) and no levels: state which values are black and "+
-		"white, %s", inspection.ErrImage, samples, levelsExamples)
+	return fmt.Errorf("%w: samples that are not plain 8 bits (%s) and %w: state which values are black and "+
+		"white, %s", inspection.ErrImage, samples, ErrNoLevels, levelsExamples)
 }
 
 // table is like Table, but returns an error if no levels are set.

@@ -63,13 +63,10 @@ var errAlpha = fmt.Errorf("%w: the alpha channel hides part of the image: write 
 // fromPalette converts a paletted image to RGB, or to grey if all palette colours are grey.
 func fromPalette(m *image.Paletted) (pixels, error) {
 	colours := make([]color.NRGBA, 256)
-	bytes := 1
 	for i, c := range m.Palette {
 		colours[i] = color.NRGBAModel.Convert(c).(color.NRGBA) //nolint:forcetypeassert // what the model gives
-		if c := colours[i]; c.R != c.G || c.G != c.B {
-			bytes = 3
-		}
 	}
+	bytes := paletteChannels(m.Palette)
 	p := newPixels(m.Rect.Size(), bytes)
 	at := 0
 	for y := range p.height {
@@ -82,6 +79,16 @@ func fromPalette(m *image.Paletted) (pixels, error) {
 		}
 	}
 	return p, nil
+}
+
+// paletteChannels returns 1 if all colours of a palette are grey, and otherwise 3.
+func paletteChannels(palette color.Palette) int {
+	for _, c := range palette {
+		if r, g, b, _ := c.RGBA(); r != g || g != b {
+			return 3
+		}
+	}
+	return 1
 }
 
 func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {

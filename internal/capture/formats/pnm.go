@@ -60,7 +60,7 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 			return inspection.Image{}, err
 		}
 	}
-	if err := o.checkSize(head[0], head[1]); err != nil {
+	if err := o.checkSize(head[0], head[1], samples); err != nil {
 		return inspection.Image{}, err
 	}
 	var table *[65536]byte

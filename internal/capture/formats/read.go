@@ -2,10 +2,10 @@ package formats
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"image"
+	"image/color"
 	"image/png"
 	"io"
 
@@ -25,13 +25,16 @@ type Options struct {
 	Levels Levels
 	// MaxBytes limits the size of an image's raw pixels. 0 means no limit.
 	MaxBytes int64
+	// Admit, if set, is called with an image's size in pixels and its number of channels, before the pixels are decoded.
+	// It may be called several times. If it returns an error, Read returns that error.
+	Admit func(width, height, channels int) error
 	// Warn, if set, is called when an image's pixel values span only a small fraction of the range given by Levels. See
 	// WarnOnce.
 	Warn func(message string)
 }
 
-// Read converts a file's bytes to an image. The image may share memory with the `data` slice. All errors wrap
-// inspection.ErrImage. After ErrDamaged, a retry may succeed once the file is fully written. Other errors say what is
+// Read converts a file's bytes to an image. The image may share memory with the `data` slice. All errors but
+// those of Options.Admit wrap inspection.ErrImage. After ErrDamaged, a retry may succeed once the file is fully written. Other errors say what is
 // wrong and how to fix it.
 func Read(data []byte, o Options) (inspection.Image, error) {
 	switch kind := KindOf(data); kind {
@@ -87,7 +90,11 @@ func decode(
 	if err != nil {
 		return inspection.Image{}, classifyDecodeError(err)
 	}
-	if err := o.checkSize(c.Width, c.Height); err != nil {
+	channels, is16Bit := samplesOf(c.ColorModel)
+	if err := o.checkSize(c.Width, c.Height, channels); err != nil {
+		return inspection.Image{}, err
+	}
+	if err := o.Levels.require("16 bits"); is16Bit && err != nil {
 		return inspection.Image{}, err
 	}
 	m, err := pixels(bytes.NewReader(data))
@@ -99,6 +106,18 @@ func decode(
 		return inspection.Image{}, err
 	}
 	return p.orient(orientation).image(), nil
+}
+
+// samplesOf returns how many channels an image with the given colour model has after flatten, and whether the file's
+// samples have 16 bits.
+func samplesOf(model color.Model) (channels int, is16Bit bool) {
+	if palette, ok := model.(color.Palette); ok {
+		return paletteChannels(palette), false
+	}
+	if model == color.GrayModel || model == color.Gray16Model {
+		return 1, model == color.Gray16Model
+	}
+	return 3, model == color.RGBA64Model || model == color.NRGBA64Model
 }
 
 // classifyDecodeError distinguishes an unsupported variant from a damaged file.
@@ -117,7 +136,7 @@ func classifyDecodeError(err error) error {
 }
 
 // checkSize checks the declared size against the limit before anything is decoded.
-func (o Options) checkSize(width, height int) error {
+func (o Options) checkSize(width, height, channels int) error {
 	if width <= 0 || height <= 0 {
 		return fmt.Errorf("%w: the header declares %d x %d px", inspection.ErrImage, width, height)
 	}
@@ -130,6 +149,9 @@ func (o Options) checkSize(width, height int) error {
 			height,
 			o.MaxBytes,
 		)
+	}
+	if o.Admit != nil {
+		return o.Admit(width, height, channels)
 	}
 	return nil
 }
@@ -145,25 +167,10 @@ func Incomplete(data []byte) string {
 			return "the JPEG has no end mark (FF D9)"
 		}
 	case PNG:
-		if !hasPNGEnd(data) {
+		if length, _ := scanPNG(data); length == 0 {
 			return "the PNG has no end chunk (IEND)"
 		}
 	case Unknown, BMP, TIFF, PNM: // these formats have no end marker
 	}
 	return ""
-}
-
-func hasPNGEnd(data []byte) bool {
-	const overhead = 12 // bytes per chunk for its length, type and checksum
-	for rest := data[8:]; len(rest) >= overhead; {
-		if bytes.HasPrefix(rest, []byte("\x00\x00\x00\x00IEND\xae\x42\x60\x82")) {
-			return true
-		}
-		size := int64(overhead) + int64(binary.BigEndian.Uint32(rest))
-		if size > int64(len(rest)) {
-			return false
-		}
-		rest = rest[size:]
-	}
-	return false
 }

@@ -84,7 +84,10 @@ func (l *tiffLayout) check() error {
 }
 
 func (l *tiffLayout) read(o Options) (pixels, error) {
-	if err := cmp.Or(l.check(), o.checkSize(l.size.X, l.size.Y), o.checkSize(l.block.X, l.block.Y)); err != nil {
+	if err := l.check(); err != nil {
+		return pixels{}, err
+	}
+	if err := cmp.Or(o.checkSize(l.size.X, l.size.Y, l.channels), o.checkSize(l.block.X, l.block.Y, 1)); err != nil {
 		return pixels{}, err
 	}
 	if l.bits == 8 && l.format == sampleUnsigned {

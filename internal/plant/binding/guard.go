@@ -1,9 +1,11 @@
 package binding
 
 import (
-	"cmp"
 	"context"
+	"fmt"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -50,17 +52,48 @@ func (g guard) Inspect(ctx context.Context, job inspection.Job) (inspection.Judg
 		}
 	}
 	var tools []string
-	var first cause
 	for _, t := range states {
 		if t.isWithheld() {
 			tools = append(tools, t.subject.Tool)
-			first = cmp.Or(first, t.cause)
 		}
 	}
-	if len(tools) > 0 {
-		j.Withhold(job.Recipe.WithObjectChecks(f.View, tools), explanations[first])
+	if first := slices.IndexFunc(states, toolState.isWithheld); first >= 0 {
+		j.Withhold(job.Recipe.WithObjectChecks(f.View, tools), g.explain(job.Recipe, f.Key, states[first]))
 	}
 	return j, nil
+}
+
+// explain says why a tool is withheld from the frame with the given key, and what to do. The sender of a unary call
+// often does not know that a call counts as a camera of its own, so it is told all its choices.
+func (s *Service) explain(r *inspection.Recipe, key inspection.FrameKey, t toolState) string {
+	why := explanations[t.cause]
+	if !key.IsCall() || t.cause != otherCamera && t.cause != fromFile {
+		return why
+	}
+	why = fmt.Sprintf("%s, and this call counts as the camera %s. To only try the product, add simulated=true. ",
+		strings.TrimSuffix(why, ": "+howToConfirm), t.subject.Camera)
+	if names := strings.Split(s.homeCamera(r, t), "/"); len(names) == 3 {
+		why += fmt.Sprintf("If the image is from the camera that the product was made with, add line=%s&station=%s&"+
+			"camera=%s. ", url.QueryEscape(names[0]), url.QueryEscape(names[1]), url.QueryEscape(names[2]))
+	}
+	return why + "To accept this camera, send an image of a known good part, and run 'assay stations confirm' with its " +
+		"result id"
+}
+
+// homeCamera returns the full name of the camera that a tool's constants were taken from, or else of the first camera
+// that they were bound to. It returns "" if there is no such camera.
+func (s *Service) homeCamera(r *inspection.Recipe, t toolState) string {
+	if origins := t.provenance.origins; len(origins) == 1 && origins[0] != inspection.OriginFile {
+		return origins[0]
+	}
+	s.lock()
+	defer s.mu.Unlock()
+	for _, b := range s.ledgerOf(r.Name) {
+		if b.Tool == t.subject.Tool && b.Values == t.subject.Values && b.Camera != t.subject.Camera {
+			return b.Camera
+		}
+	}
+	return ""
 }
 
 // use returns the state of each of r's tools for the camera that took f. Tools that need no confirmation are bound to

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -251,6 +252,11 @@ func (s *PartService) CheckInterlock(
 	// Fail explicitly if the caller may not access this production line. If we just filtered out the line's parts, the
 	// interlock would wrongly answer "not inspected".
 	if _, err := AllowedLines(ctx, []string{q.Line}); err != nil {
+		return nil, err
+	}
+	// A camera's key may be limited to one station.
+	who := access.Caller(ctx)
+	if err := who.CheckCamera(inspection.FrameKey{Line: q.Line, Station: q.Station, Camera: who.Camera}); err != nil {
 		return nil, err
 	}
 	d, err := s.Interlock(ctx, interlock.Question{

@@ -34,6 +34,8 @@ var (
 	)
 	// ErrFrameTooLarge means that a call to inspect one image exceeds the size limit.
 	ErrFrameTooLarge = errors.New("the image is too large")
+	// ErrUnsupportedMedia means that a call to inspect one image has sent something else, such as text or two images.
+	ErrUnsupportedMedia = errors.New("the body is not one image file")
 )
 
 // Response is the client-facing form of an error.
@@ -62,6 +64,7 @@ var mappings = [...]struct {
 	{inspection.ErrUnauthenticated, Response{codes.Unauthenticated, http.StatusUnauthorized, ""}},
 	{inspection.ErrForbidden, Response{codes.PermissionDenied, http.StatusForbidden, ""}},
 	{inspection.ErrGolden, Response{codes.FailedPrecondition, http.StatusConflict, ""}},
+	{ErrUnsupportedMedia, Response{codes.InvalidArgument, http.StatusUnsupportedMediaType, ""}},
 	{inspection.ErrImage, Response{codes.InvalidArgument, http.StatusUnprocessableEntity, ""}},
 	{inspection.ErrInvalid, Response{codes.InvalidArgument, http.StatusBadRequest, ""}},
 	{inspection.ErrUnknownRecipe, Response{codes.NotFound, http.StatusNotFound, ""}},

@@ -32,8 +32,8 @@ const maxIdempotencyKey = 128
 // call is a unary request to inspect one image, from gRPC or HTTP. See ADR 0165.
 type call struct {
 	request *assayv1.InspectImageRequest // The request's own field Image is not used.
-	image   *inspection.Buffer
-	began   time.Time // began is when the node started to receive the request.
+	file    *inspection.Buffer           // file is the image file as it was sent, which may be compressed.
+	began   time.Time                    // began is when the node started to receive the request.
 }
 
 // inspectCall judges and records a call's image. It returns a response only if the result is recorded. If ctx ends, the
@@ -49,17 +49,22 @@ func (s *InspectionService) inspectCall(ctx context.Context, c call) (*assayv1.I
 	if err != nil {
 		return nil, err
 	}
+	image, err := s.readImage(callOwner(ctx), c.file)
+	if err != nil {
+		return nil, err
+	}
+	defer image.Data.Release()
 	idempotencyKey := c.request.GetIdempotencyKey()
 	if idempotencyKey == "" {
 		idempotencyKey = ulid.Make().String()
 	}
-	job, err := s.buildCallJob(ctx, c, camera.CallKey(idempotencyKey))
+	job, err := s.buildCallJob(ctx, c, camera.CallKey(idempotencyKey), image.Image)
 	if err != nil {
 		return nil, err
 	}
 
 	s.metrics.frames.Inc()
-	s.metrics.bytes.Add(float64(c.image.Len()))
+	s.metrics.bytes.Add(float64(image.Data.Len()))
 	s.inFlight.Add(1)
 	defer s.inFlight.Add(-1)
 	answer, err := s.runPipeline(ctx, job)
@@ -73,7 +78,26 @@ func (s *InspectionService) inspectCall(ctx context.Context, c call) (*assayv1.I
 				"idempotency_key=%s at this node or another",
 			inspection.ErrNotReady, cmp.Or(answer.Judgement.Detail, string(answer.Effective.Reason)), idempotencyKey)
 	}
-	return newCallResponse(answer), nil
+	response := newCallResponse(answer)
+	if image.damage != nil && answer.Judgement.Reason == inspection.ReasonImage {
+		response.Detail = image.damage.Error() // The pipeline only knows that the file is neither JPEG nor PNG.
+	}
+	if c.request.GetInterlock() {
+		response.Interlock = s.askInterlock(ctx, &job.Frame)
+	}
+	return response, nil
+}
+
+// adoptIdempotencyKeys copies the values of the header Idempotency-Key into the request. It returns ErrInvalid if the
+// request then has two different keys.
+func adoptIdempotencyKeys(request *assayv1.InspectImageRequest, header []string) error {
+	for _, key := range header {
+		if request.IdempotencyKey != "" && request.IdempotencyKey != key {
+			return fmt.Errorf("%w: the request has two different idempotency keys: give one", inspection.ErrInvalid)
+		}
+		request.IdempotencyKey = key
+	}
+	return nil
 }
 
 // validate checks the fields that Frame.Validate does not know, or for which it would give a stream's remedy.
@@ -81,8 +105,6 @@ func (c call) validate() error {
 	key := c.request.GetIdempotencyKey()
 	var problem string
 	switch {
-	case c.image.Len() == 0:
-		problem = "the request has no image: send a JPEG or PNG file as the HTTP body, or in the gRPC field image"
 	case inspection.CleanName(c.request.GetRecipe()) == "":
 		problem = "the request names no recipe: give one, as in recipe=cover"
 	case proto.ToDuration(c.request.GetAge()) < 0:
@@ -123,14 +145,24 @@ func (c call) cameraName(who access.Principal) (inspection.CameraName, error) {
 
 // buildCallJob prepares a call's frame for inspection, as stream.buildJob does for a streamed frame. An error means
 // that the call is refused, and that nothing is recorded.
-func (s *InspectionService) buildCallJob(ctx context.Context, c call, key inspection.FrameKey) (inspection.Job, error) {
+func (s *InspectionService) buildCallJob(
+	ctx context.Context,
+	c call,
+	key inspection.FrameKey,
+	image inspection.Image,
+) (inspection.Job, error) {
 	job := inspection.Job{
-		Frame:             c.frame(key),
+		Frame:             c.frame(key, image),
 		Received:          time.Now(),
 		HasIdempotencyKey: c.request.GetIdempotencyKey() != "",
 	}
 	if err := cmp.Or(key.Validate(), access.Caller(ctx).CheckCamera(key), s.checkNotArmed(key)); err != nil {
 		return job, err
+	}
+	if s.deps.AdmitCall != nil {
+		if err := s.deps.AdmitCall(c.began); err != nil {
+			return job, err
+		}
 	}
 	f := &job.Frame
 	host, _, _ := net.SplitHostPort(transport.PeerAddress(ctx)) // empty for a Unix socket
@@ -158,7 +190,7 @@ func (s *InspectionService) buildCallJob(ctx context.Context, c call, key inspec
 }
 
 // frame returns the frame that a stream would have sent for the same request.
-func (c call) frame(key inspection.FrameKey) inspection.Frame {
+func (c call) frame(key inspection.FrameKey, image inspection.Image) inspection.Frame {
 	r := c.request
 	f := proto.ToFrame(key, &assayv1.FrameHeader{
 		Seq:            key.Seq,
@@ -174,7 +206,8 @@ func (c call) frame(key inspection.FrameKey) inspection.Frame {
 		Sensor:         r.GetSensor(),
 		CameraSerial:   r.GetCameraSerial(),
 		Simulated:      r.GetSimulated(),
-	}, c.image)
+	}, image.Data)
+	f.Image = image
 	f.CleanNames()
 	return f
 }
@@ -193,7 +226,12 @@ func (s *InspectionService) checkNotArmed(key inspection.FrameKey) error {
 func newCallResponse(a inspection.Answer) *assayv1.InspectImageResponse {
 	j := proto.FromJudgement(a.Judgement)
 	values := map[string]*assayv1.ToolValue{}
+	var objects []*assayv1.ObjectResult
 	for _, region := range j.GetRegions() {
+		for _, object := range region.GetObjects() {
+			object.Region = region.GetName()
+			objects = append(objects, object)
+		}
 		for _, value := range region.GetValues() {
 			values[inspection.ValueRef{Region: region.GetName(), Value: value.GetName()}.String()] = value
 		}
@@ -204,6 +242,7 @@ func newCallResponse(a inspection.Answer) *assayv1.InspectImageResponse {
 		Detail:   j.GetDetail(),
 		ResultId: string(a.ID),
 		Defects:  j.GetDefects(),
+		Objects:  objects,
 		Values:   values,
 		Codes:    j.GetCodes(),
 		Line:     a.Key.Line,
@@ -215,15 +254,17 @@ func newCallResponse(a inspection.Answer) *assayv1.InspectImageResponse {
 
 // callBody is the memory for the request of one unary call. Its bytes count against the Budget before they are read.
 type callBody struct {
-	svc *InspectionService
-	// owner has no camera name, because a gRPC request names its camera only in the body. All calls of one credential
-	// therefore have the share of one camera.
+	svc    *InspectionService
 	owner  budgetOwner
 	pooled *[]byte // pooled is nil until grow has succeeded.
 }
 
+// callOwner returns the owner of a call's memory. The owner has no camera name, because a gRPC request names its camera
+// only in the body. All calls of one credential therefore have the share of one camera.
+func callOwner(ctx context.Context) budgetOwner { return ownerOf(ctx, inspection.FrameKey{}) }
+
 func (s *InspectionService) newCallBody(ctx context.Context) *callBody {
-	return &callBody{svc: s, owner: ownerOf(ctx, inspection.FrameKey{})}
+	return &callBody{svc: s, owner: callOwner(ctx)}
 }
 
 func (b *callBody) bytes() []byte {
@@ -238,12 +279,12 @@ func (b *callBody) bytes() []byte {
 // A call does not wait for the Budget as a stream does, because gRPC buffers up to 8 MiB for each waiting call.
 func (b *callBody) grow(size int64) error {
 	if limit := int64(b.svc.cfg.MaxFrameBytes); size > limit {
-		return fmt.Errorf("%w: a request may have at most %d bytes: send a smaller image, or raise limits.frame_bytes",
+		return fmt.Errorf("%w: an image may have at most %d bytes, also after unpacking: send a smaller image, or "+
+			"raise limits.frame_bytes",
 			apierror.ErrFrameTooLarge, limit)
 	}
 	if !b.svc.deps.Budget.tryAdd(b.owner, size-int64(len(b.bytes()))) {
-		return fmt.Errorf("%w: the images in flight fill limits.in_flight_bytes, so this one was not inspected: "+
-			"repeat the call, and make fewer calls at once", inspection.ErrOverloaded)
+		return errFull
 	}
 	larger := b.svc.callBuffers.Get(int(size))
 	if b.pooled != nil {
@@ -261,6 +302,9 @@ func (b *callBody) free() {
 		b.svc.callBuffers.Put(b.pooled)
 	}
 }
+
+var errFull = fmt.Errorf("%w: the images in flight fill limits.in_flight_bytes, so this one was not inspected: "+
+	"repeat the call, and make fewer calls at once", inspection.ErrOverloaded)
 
 // errIncomplete replaces the error from reading a request, which names network addresses and has no remedy.
 var errIncomplete = fmt.Errorf("%w: the request broke off or arrived too slowly: send it again", inspection.ErrInvalid)

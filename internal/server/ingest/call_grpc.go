@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 	pb "google.golang.org/protobuf/proto"
 
@@ -56,12 +57,15 @@ func (s *InspectionService) InspectImage(
 		return nil, err
 	}
 	data, err := unmarshalCall(body.bytes(), request)
-	image := inspection.NewBuffer(body.free, data)
-	defer image.Release()
+	file := inspection.NewBuffer(body.free, data)
+	defer file.Release()
 	if err != nil {
 		return nil, fmt.Errorf("%w: the message is not an InspectImageRequest: %w", inspection.ErrInvalid, err)
 	}
-	return s.inspectCall(ctx, call{request, image, began})
+	if err := adoptIdempotencyKeys(request, metadata.ValueFromIncomingContext(ctx, "idempotency-key")); err != nil {
+		return nil, err
+	}
+	return s.inspectCall(ctx, call{request, file, began})
 }
 
 // uploadTimeout limits how long a request may take to arrive, because its bytes count against the Budget meanwhile.

@@ -1,14 +1,19 @@
 package ingest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"mime"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -16,53 +21,72 @@ import (
 // firstChunkedSize is the initial size in bytes of the buffer for a body without a Content-Length.
 const firstChunkedSize = 64 << 10
 
-// serveInspect serves POST /v1/inspect. The body is the image, and the query has the other fields of the request.
+// serveInspect serves POST /v1/inspect. The body is the image, or a form with the image as its only file. The query and
+// the form's text fields have the other fields of the request.
 func (s *InspectionService) serveInspect(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	request, err := parseCallRequest(r)
-	if err != nil {
-		s.deps.Errors.RejectUnread(w, r, err)
-		return
-	}
 	body := s.newCallBody(r.Context())
-	size, err := body.readHTTP(r)
+	request, size, err := body.readRequest(r)
 	if err != nil {
 		body.free()
 		s.deps.Errors.RejectUnread(w, r, err)
 		return
 	}
-	image := inspection.NewBuffer(body.free, body.bytes()[:size])
-	defer image.Release()
+	file := inspection.NewBuffer(body.free, body.bytes()[:size])
+	defer file.Release()
 	inspect := func(_ http.ResponseWriter, r *http.Request) (*assayv1.InspectImageResponse, error) {
-		return s.inspectCall(r.Context(), call{request, image, began})
+		return s.inspectCall(r.Context(), call{request, file, began})
 	}
 	// A frame's budget may exceed the server's timeouts. Extend them only now, so that they still end a stalled upload.
 	httpjson.LongRunning(s.deps.Errors, httpjson.Answer(s.deps.Errors, inspect)).ServeHTTP(w, r)
 }
 
-// parseCallRequest returns the fields that an HTTP request gives in its query and headers. Any error wraps ErrInvalid.
-func parseCallRequest(r *http.Request) (*assayv1.InspectImageRequest, error) {
+// readRequest fills the body with the file that an HTTP request sends. It returns the request's other fields, and the
+// file's size in bytes.
+func (b *callBody) readRequest(r *http.Request) (_ *assayv1.InspectImageRequest, size int, err error) {
 	request := &assayv1.InspectImageRequest{}
 	if err := httpjson.ParametersOf(request).Read(r.URL.RawQuery); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	for _, key := range r.Header.Values("Idempotency-Key") {
-		if request.IdempotencyKey != "" && request.IdempotencyKey != key {
-			return nil, fmt.Errorf(
-				"%w: the request has two different idempotency keys: give one",
-				inspection.ErrInvalid,
-			)
+	if encoding := contentEncoding(r); encoding != "" && encoding != "identity" && !isGzipEncoded(r) {
+		return nil, 0, fmt.Errorf("%w: it has the Content-Encoding %.40q: use gzip, or no compression",
+			apierror.ErrUnsupportedMedia, encoding)
+	}
+	// Only a form is recognised by its type. Other types prove nothing. For example, curl calls every body
+	// application/x-www-form-urlencoded. readImage later recognises gzip by the content.
+	kind, options, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if strings.HasPrefix(kind, "multipart/") && options["boundary"] != "" {
+		var fields url.Values
+		if size, fields, err = b.readForm(r, options["boundary"]); err == nil {
+			err = adoptFields(request, r.URL.Query(), fields)
 		}
-		request.IdempotencyKey = key
+	} else {
+		size, err = b.readHTTP(r)
 	}
-	// Refuse the two likely wrappings of a file, which would otherwise be recorded as damaged images. Other types prove
-	// nothing. For example, curl calls every body application/x-www-form-urlencoded.
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if kind == "multipart/form-data" || kind == "application/json" {
-		return nil, fmt.Errorf("%w: the body is %s: send the image file itself, as curl --data-binary @FILE does",
-			inspection.ErrInvalid, kind)
+	return request, size, cmp.Or(err, adoptIdempotencyKeys(request, r.Header.Values("Idempotency-Key")))
+}
+
+func contentEncoding(r *http.Request) string {
+	return strings.ToLower(r.Header.Get("Content-Encoding"))
+}
+
+func isGzipEncoded(r *http.Request) bool {
+	return strings.TrimPrefix(contentEncoding(r), "x-") == "gzip"
+}
+
+// adoptFields copies the text fields of a form into the request, which already has the parameters of the query. It
+// ignores empty fields, and fields with other names than the request's, because many senders cannot leave those out. The
+// error wraps ErrInvalid.
+func adoptFields(request *assayv1.InspectImageRequest, query, fields url.Values) error {
+	parameters := httpjson.ParametersOf(request)
+	known := url.Values{}
+	for name, values := range fields {
+		values = slices.DeleteFunc(slices.Concat(query[name], values), func(v string) bool { return v == "" })
+		if _, ok := parameters[name]; ok && len(values) > 0 {
+			known[name] = slices.Compact(values)
+		}
 	}
-	return request, nil
+	return parameters.Read(known.Encode())
 }
 
 // readHTTP fills the body from an HTTP request, and returns how many bytes it has read.

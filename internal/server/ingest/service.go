@@ -12,6 +12,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/frozen"
+	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/apierror"
@@ -73,6 +75,12 @@ type Cluster interface {
 	Changed() <-chan struct{}
 }
 
+// Parts reads the recorded runs of parts.
+type Parts interface {
+	// GetRun returns the run that a result belongs to, or ErrNotFound.
+	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
+}
+
 // Statistics collects answer latencies.
 type Statistics interface {
 	// ObserveAnswer records an answer's latency. It must not block.
@@ -98,9 +106,14 @@ type Deps struct {
 	JobOrders  JobOrders
 	Modes      Modes // If Modes is nil, no station is in setup mode.
 	Cluster    Cluster
+	Parts      Parts
+	Interlock  interlock.CheckFunc
 	Statistics Statistics // may be nil
 	// Recording reports whether the node can store results. It must not block.
 	Recording func() readiness.RecordingStatus
+	// AdmitCall returns an error if a unary call that began to arrive at the given time must not be judged; see
+	// store.Journal.AdmitCall. It is nil on a standalone node.
+	AdmitCall func(began time.Time) error
 	Stamp     Stamp // may be nil
 	Cameras   *cameras.Registry
 	// Stations tracks the stations at which a PLC announces each part. It may be nil if there are none.

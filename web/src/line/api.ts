@@ -131,6 +131,14 @@ export function moveRange({ from, to }: { from: string; to: string }, direction:
   return { from: moved(from), to: moved(to) }
 }
 
+/** These lines collect the images of a sample folder, and those of calls that name no line. */
+const trialLines = ['samples', 'calls']
+
+/** The line that the page opens on. It is one of the `trialLines` only if no production line has had a part. */
+export const firstLine = (lines: (string | undefined)[]) =>
+  lines.find((line) => line && !trialLines.includes(line)) ??
+  trialLines.find((line) => lines.includes(line))
+
 export async function loadLine(params: Params): Promise<LineData> {
   const period = params.from ? 'range' : (periods.find((p) => p === params.period) ?? 'shift')
   const when: StatsQuery =
@@ -144,7 +152,7 @@ export async function loadLine(params: Params): Promise<LineData> {
   // A station that has stopped sending is still listed.
   const earlier = await stats({ ...before, by: 'station' })
   const known = [...groups, ...earlier.groups]
-  const line = params.line || known[0]?.line
+  const line = params.line || firstLine(known.map((group) => group.line))
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
   const byRecipe = stats({ ...filter, by: 'recipe' })
