@@ -192,7 +192,7 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*nodeP
 		dir:     b.TempDir(),
 		recipes: recipes,
 		models:  "models",
-		overrides: append(settings, "arming.stations=line/hermes", "plc.allow=127.0.0.1",
+		overrides: append(settings, "arming.stations=line/hermes,line/plc", "plc.allow=127.0.0.1",
 			"plc.modbus.listen="+modbus[0], "plc.modbus.stations=[{unit: 1, line: line, station: plc}]",
 			fmt.Sprintf("delivery.mqtt=[{name: broker, url: %q}]", broker.URL()),
 			fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", receiver.URL, secret), lineAlarms,

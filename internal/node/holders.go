@@ -47,7 +47,7 @@ func (n *Node) peerAddress(name string) string {
 func (n *Node) stationRouter() control.Router {
 	return control.Router{
 		Stations:   n.stations,
-		Interlock:  n.checkInterlock,
+		Interlock:  n.checkForController,
 		Handshakes: func() control.Handshakes { return n.plc },
 		Trigger: func(ctx context.Context, line, station string) error {
 			return n.server.Agents().TriggerStation(ctx, line, station, n.cameras.ListByStation(line, station).All())

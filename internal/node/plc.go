@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/line/plc"
@@ -26,6 +28,30 @@ func (n *Node) armingConfig(v *settings.Values) arming.Config {
 	}
 }
 
+// unlistedProblem returns a message if, in a cluster, a station is armed only by a PLC port in this node's own
+// configuration file. Otherwise it returns "". The other nodes do not know that such a station is armed, so they accept
+// unary calls for it, and the PLC could get an OK that rests on an uploaded file.
+func (n *Node) unlistedProblem(name arming.Name) string {
+	if n.cfg.Record.URL == "" || !slices.Contains(n.cfg.PLC.Stations(), name) {
+		return ""
+	}
+	knownToAll := slices.Concat(n.settings.Current().Arming.Names(), n.plcPorts.PlantStations(), n.ioModules.Stations())
+	if slices.Contains(knownToAll, name) {
+		return ""
+	}
+	return fmt.Sprintf("the PLC of station %s gets no OK, because only this node knows that the station is armed, and "+
+		"other nodes would accept single calls for it: add the station to the plant's arming.stations", name)
+}
+
+// checkForController is checkInterlock for the questions of a PLC or another line controller. It returns ErrRefused for
+// a station that has an unlistedProblem.
+func (n *Node) checkForController(ctx context.Context, q interlock.Question) (interlock.Decision, error) {
+	if why := n.unlistedProblem(arming.Name{Line: q.Line, Station: q.Station}); why != "" {
+		return interlock.Decision{}, fmt.Errorf("%w: %s", inspection.ErrRefused, why)
+	}
+	return n.checkInterlock(ctx, q)
+}
+
 // configureArming updates the list of stations that take inspection requests. Only then does it open the PLC ports, so
 // that no PLC connects before its station exists.
 func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
@@ -40,7 +66,7 @@ func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
 func (n *Node) openArming(context.Context) error {
 	c := n.armingConfig(n.settings.Current())
 	n.armed = c
-	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.checkInterlock, n.log, n.reg)
+	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.checkForController, n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil
 }

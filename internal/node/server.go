@@ -81,6 +81,9 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Calendar = n.calendar
 	deps.Settings = plantSettings{n.settings, n}
 	deps.Recording = n.recordingStatus
+	if n.journal != nil {
+		deps.AdmitCall = n.journal.AdmitCall
+	}
 	deps.Started = n.hasStarted
 	deps.ReadyFlags = n.stationsInUse
 	if n.localCerts != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -157,21 +158,14 @@ func (n *Node) retention(ctx context.Context) (images.Retention, error) {
 	}, v.Unreadable[config.SectionRetention]
 }
 
-// settingsWarnings returns warnings about the settings. In a cluster, every PLC-controlled station should be listed in
-// arming.stations, or other nodes may judge its images without a request. So it also warns about any that is missing.
+// settingsWarnings returns warnings about the settings, which include each station that unlistedProblem objects to.
 func (n *Node) settingsWarnings() []inspection.Problem {
 	warnings := n.settings.Warnings()
-	if n.journal == nil {
-		return warnings
-	}
-	listed := n.settings.Current().Arming.Names()
+	var seen []arming.Name
 	for _, name := range n.cfg.PLC.Stations() {
-		if !slices.Contains(listed, name) {
-			listed = append(listed, name)
-			warnings = append(warnings, inspection.Problemf("STATION_NOT_LISTED",
-				"station %s has a PLC at this node, and other nodes may judge its "+
-					"images without a request: add it to the plant's arming.stations", name).
-				With("station", name))
+		if why := n.unlistedProblem(name); why != "" && !slices.Contains(seen, name) {
+			seen = append(seen, name)
+			warnings = append(warnings, inspection.Problemf("STATION_NOT_LISTED", "%s", why).With("station", name))
 		}
 	}
 	return warnings

@@ -76,6 +76,7 @@ func (n *Node) stationInputs(at station, cameras readiness.StationCameras) readi
 		Recipes:   n.catalog.Recipes(),
 		Recording: n.recordingStatus(),
 		Takeover:  n.takeover.Problem(),
+		Unlisted:  n.unlistedProblem(arming.Name{Line: at.line, Station: at.name}),
 		IOModule:  n.ioModules.Problem(arming.Name{Line: at.line, Station: at.name}),
 	}
 }

@@ -51,7 +51,7 @@ func (c *Coordinator) checkRaceForKey(f *inFlightFrame) error {
 	}
 	rec, err := c.store.Lookup(c.storeCtx, f.job.Frame.Key)
 	if err != nil {
-		return nil //nolint:nilerr // The database is unreachable, and the frame is safe in this node's journal.
+		return nil //nolint:nilerr // The frame is committed, and the store records a conflict if the images differ.
 	}
 	return checkAgainstRecord(f, rec)
 }

@@ -73,8 +73,11 @@ func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*Tx) er
 // journal may contain a failed challenge that never reached the database.
 func (t *Tx) stopAfterMove(r registration, holder journalRow, at inspection.Instant) error {
 	key := r.conn.Key
-	clean := holder.decodeLastProcess().Stopped && !holder.mayHaveLost(stationName(key.Line, key.Station))
-	if r.moved != 0 || clean {
+	mayHaveLost := holder.mayHaveLost(stationName(key.Line, key.Station))
+	clean := holder.decodeLastProcess().Stopped && !mayHaveLost
+	// A unary call is answered only from the database, so only lost commits can hide the outcome of such a challenge.
+	mayBeHidden := r.doubtUntil(holder) == unboundedDoubt || key.IsCall() && mayHaveLost
+	if !mayBeHidden || clean {
 		return nil
 	}
 	station := challengeStation{key.Line, key.Station}

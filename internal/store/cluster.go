@@ -127,17 +127,18 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 			"the database lost commits, and the nodes are shipping them again: ask again"))
 	}
 	for _, r := range p.registrations {
-		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
+		j, camera := p.journal(r.journal), r.conn.Key.CameraName()
+		switch until := r.doubtUntil(j); {
 		case p.hasLease(j):
-		case r.moved == 0:
+		case until == unboundedDoubt:
 			doubt(j, inspection.Problemf("NODE_AWAY_WITH_CAMERA",
 				"node %s, which has camera %s, has not reached the database since %s",
 				j.node, camera, p.formatInstant(j.renewed)).
 				With("camera", camera))
-		case began <= r.moved && !omitted("marks"):
+		case began <= until && !omitted("marks"):
 			doubt(j, inspection.Problemf("NODE_IMAGES_MISSING",
 				"node %s may have later images of camera %s, so parts from before %s must be measured again",
-				j.node, camera, p.formatInstant(r.moved)))
+				j.node, camera, p.formatInstant(until)))
 		}
 	}
 	return slices.CompactFunc(doubts, func(a, b inspection.Problem) bool { return a.Text == b.Text })

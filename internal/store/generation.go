@@ -18,7 +18,7 @@ type serverRow struct {
 	// database.
 	oldest int64
 	// generation is a random ID that changes whenever the database may have lost commits. A change ends all nodes'
-	// leases.
+	// leases. The ID ends in Tx.generationSuffix.
 	generation string
 	// current is false if the server has been restarted or replaced since the generation ID was last changed.
 	current  bool
@@ -77,7 +77,10 @@ func (t *Tx) checkServer() (err error) {
 // calls beginHistory, which makes that detectable.
 func (t *Tx) beginGeneration() error {
 	first := t.server.generation == ""
-	t.server.generation = rand.Text()
+	if err := t.doubtCallsAfterFailover(t.server.generation); err != nil {
+		return err
+	}
+	t.server.generation = rand.Text() + t.generationSuffix()
 	t.server.current = true
 	t.server.since = t.w.monotonic.now()
 	if first { // A new database has no nodes that need time to reconnect, so skip startGrace.

@@ -211,8 +211,8 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 //   - Once this node's lease has expired, the journal alone is enough. This is safe because all nodes then refuse any
 //     part that this node's registered cameras may have seen.
 //
-// Commit returns ErrNotReady if the database is unreachable and a camera's current connection is not registered. It
-// returns ErrDiskFull if the journal cannot be written.
+// Commit returns ErrNotReady if the database is unreachable, and an entry came in a unary call or its camera's current
+// connection is not registered. It returns ErrDiskFull if the journal cannot be written.
 func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err error) {
 	began := time.Now()
 	defer func() { j.store.m.observeCommit(len(entries), began, err) }()
@@ -243,6 +243,12 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		if err = nil; j.shipped < position {
 			if !j.isLeaseOver() {
 				return false
+			}
+			if hasCall(entries) {
+				// The record may show a defect, so the lease must not return, and end the doubts, before it is shipped.
+				j.confirmed = max(j.confirmed, position)
+				err = errCallNotShipped
+				return true
 			}
 			if err = j.checkRegistered(entries); err != nil {
 				return j.isBehind()

@@ -28,12 +28,14 @@ const (
 )
 
 // registration records in the database that a camera is connected to a node. It entitles that node to acknowledge the
-// camera's frames while the database is unreachable.
+// frames of the camera's stream while the database is unreachable.
 type registration struct {
 	journal string
 	conn    inspection.CameraConn
 	since   inspection.Instant // when the camera connected
-	moved   inspection.Instant // when the camera failed over to another node, or 0
+	// moved is when the camera failed over to another node, or 0. For a camera that makes unary calls, it is 0 or
+	// unboundedDoubt; see Tx.doubtCallsAfterFailover.
+	moved inspection.Instant
 }
 
 func selectRegistrations(terms string, args ...any) Query[registration] {
@@ -292,7 +294,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 // movedHere reports whether a camera has failed over from the node `holder` to this node. r is the camera's
 // registration at holder, and c is a connection to this node that may come from the same camera.
 func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder journalRow) bool {
-	// Unary calls never prove a failover, because a load balancer may go on sending some of them to the other node.
+	// Unary calls need no failover, because a node without a lease refuses them.
 	if c.Key.IsCall() || r.conn.Key.IsCall() {
 		return false
 	}

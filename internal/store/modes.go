@@ -314,7 +314,8 @@ func (s *Store) CutOffNodes(ctx context.Context, line, station string) (names []
 		return nil, fmt.Errorf("store: read the nodes of %s/%s: %w", line, station, err)
 	}
 	for _, r := range nodes.registrations {
-		if j := nodes.journal(r.journal); r.moved == 0 && !nodes.hasLease(j) && !slices.Contains(names, j.node) {
+		j := nodes.journal(r.journal)
+		if r.doubtUntil(j) == unboundedDoubt && !nodes.hasLease(j) && !slices.Contains(names, j.node) {
 			names = append(names, j.node)
 		}
 	}

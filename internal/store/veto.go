@@ -61,11 +61,17 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 
 // Veto returns the reason, if any, not to answer a frame with PASS. Unlike Store.Veto, it does not fail if the database
 // is unreachable, so that production can continue. If a veto is missed that way, the interlock still refuses the part
-// later.
+// later. A unary call is never answered without the database, so for such a frame the error wraps ErrNotReady.
 func (j *Journal) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error) {
 	limited, cancel := j.whileLeased(ctx)
 	defer cancel()
 	v, err := j.store.Veto(limited, key, committed)
+	if key.IsCall() {
+		if err != nil && limited.Err() != nil {
+			err = cmp.Or(ctx.Err(), errCallNotShipped)
+		}
+		return v, err
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.isLeaseOver() || errors.Is(err, inspection.ErrNotReady) {

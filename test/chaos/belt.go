@@ -29,6 +29,7 @@ func (n *node) beltSettings() []string {
 		"plc.allow=127.0.0.1",
 		"plc.modbus.listen=" + n.Addr(modbusPort),
 		"plc.modbus.stations=[{unit: 1, line: " + lineName + ", station: " + beltStation + "}]",
+		"arming.stations=" + lineName + "/" + beltStation,
 		"arming.timeout=1s",
 		"arming.settle=100ms",
 	}

@@ -62,6 +62,9 @@ func (p *plant) startLine() {
 	l := &line{stop: stop}
 	p.line = l
 	p.startBelt(ctx, l)
+	if p.hasCaller {
+		p.startCaller(ctx, l)
+	}
 	for _, s := range stations {
 		var streams []*camera.Stream
 		for i, home := range s.homes {

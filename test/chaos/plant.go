@@ -49,6 +49,8 @@ type plant struct {
 	mes     mes
 	changes recipeChanges
 	ledger  *ledger
+	// hasCaller is true if the line also has the station `caller`.
+	hasCaller bool
 }
 
 var errFinished = errors.New("the scenario is finished")

@@ -85,6 +85,11 @@ var scenarios = []scenario{
 	{name: "holder-cut", run: holderCutOff},
 	{name: "holder-freeze", run: holderFrozen},
 
+	{name: "calls-cut", prepare: addCaller, run: callsCutOff},
+	{name: "calls-freeze", prepare: addCaller, run: callsFrozen},
+	{name: "calls-kill", prepare: addCaller, run: callsKilled},
+	{name: "calls-sudden", prepare: addCaller, run: callsSuddenLoss},
+
 	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{
 		name: "without-registration",
@@ -92,6 +97,7 @@ var scenarios = []scenario{
 		run:  cutCameras,
 	},
 	{name: "without-marks", omit: "marks", run: killUnshipped},
+	{name: "without-call-marks", omit: "call-marks", prepare: addCaller, run: callsKilled},
 	{
 		name:    "without-generation",
 		omit:    "generation",

@@ -94,6 +94,8 @@ type Station struct {
 	// IOModule describes a problem that keeps the station's I/O module from signalling OK. It is empty if the module
 	// works or the station has none.
 	IOModule string
+	// Unlisted is a message if the station's PLC gets no OK because the station is missing from arming.stations.
+	Unlisted string
 	// Takeover is a message if the node was restored and has not taken over yet. It explains a missing camera or I/O
 	// module, but does not itself stop a station.
 	Takeover string
@@ -107,6 +109,8 @@ func (s Station) Status() StationStatus {
 	case s.Setup:
 		status = notReady(CauseSetup, "SETUP", "",
 			"the station is in setup mode, and passes no part until an engineer lets it go live")
+	case s.Unlisted != "":
+		status = notReady(CauseNode, "NOT_LISTED", "", "%s", s.Unlisted)
 	case !status.Ready():
 	case len(s.Cameras.Local) == 0:
 		status = notReady(CauseCamera, "NO_CAMERA", "",

@@ -99,6 +99,12 @@ func (p *Ports) Stations() (names []arming.Name) {
 	for _, e := range p.deps.FromFile {
 		names = append(names, e.Station)
 	}
+	return append(names, p.PlantStations()...)
+}
+
+// PlantStations returns the stations that have a PLC port in the plant's configuration, which all nodes know. It leaves
+// out the ports from this node's own configuration file.
+func (p *Ports) PlantStations() (names []arming.Name) {
 	for _, r := range p.deps.Plant.AllActive(inspection.RevisionPLC) {
 		if string(r.Body) != noPorts {
 			names = append(names, stationOf(r))

@@ -11,13 +11,13 @@ import (
 const (
 	// callerTTL is how long a camera stays registered at a node after its last unary call.
 	callerTTL = 10 * time.Minute
-	// maxCallers limits the cameras that are registered for unary calls. Evicting a camera is safe, because without a
-	// registration the node acknowledges only those of the camera's frames that are in the database.
+	// maxCallers limits the cameras that are registered for unary calls. Evicting a camera is safe, because the node
+	// answers a call only when its result is in the database.
 	maxCallers = 256
 )
 
 // caller is a camera that sends its frames in unary calls. The journal registers a caller in the shared database like a
-// connected camera, so that the interlock doubts its station while this node is cut off. Callers are kept apart from
+// connected camera, so that the interlock doubts its station's earlier runs while this node is cut off. Callers are kept apart from
 // the streams, so they have no effect on readiness, job changes, camera alarms or the streams' conflicts.
 type caller struct {
 	inspection.CameraConn

@@ -1,11 +1,15 @@
 package node_test
 
 import (
+	"bufio"
 	"context"
 	"database/sql"
+	"encoding/base64"
 	"fmt"
 	"math"
+	"net"
 	"net/http"
+	"strings"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -154,6 +158,8 @@ func TestCallIsNoWayAroundSettingsOrBindings(t *testing.T) {
 		request.Camera, request.CameraSettings = c.camera, c.settings
 		if got := wantCall(n, request, c.verdict); got.GetReason() != string(c.reason) {
 			t.Errorf("%+v: got %v", c, got)
+		} else if c.reason == inspection.ReasonUnconfirmed {
+			testutil.WantText(t, got.GetDetail(), "add line=line-1&station=aoi&camera=top")
 		}
 	}
 }
@@ -230,7 +236,7 @@ func TestCallIsRepeatedAtAnotherNode(t *testing.T) {
 	}
 }
 
-func TestInterlockDoubtsTheStationOfCallsWhileTheirNodeIsCutOff(t *testing.T) {
+func TestCallsAtACutOffNodeLeaveOnlyEarlierPartsInDoubt(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	link := pgtest.NewLink(t, db)
@@ -239,30 +245,103 @@ func TestInterlockDoubtsTheStationOfCallsWhileTheirNodeIsCutOff(t *testing.T) {
 	startWithRing(a, typedScaleRecipe)
 	b := startWithRing(joinCluster(testutil.NewNode(t), "b", db, a), typedScaleRecipe)
 	calls := newRingCalls(t)
-	hears := func(serial string, code int, text string) {
-		t.Helper()
-		testutil.Eventually(t, "the interlock answers", func() error { return checkInterlock(b, serial, code, text) })
+	// passes calls a node until a new part passes. On a busy machine, node a's short lease can lapse by itself.
+	passes := func(n *testutil.Node) (serial string) {
+		testutil.WaitFor(t, "a new part passes", func() bool {
+			serial = fmt.Sprint("SN", calls.rings.parts)
+			request := calls.next(serial, goodRing)
+			request.Interlock = true
+			got, _ := inspectImage(n, request)
+			return got.GetInterlock().GetAllowed()
+		})
+		return serial
 	}
-	// On a busy machine, node a's short lease can lapse by itself, so a call may need several tries.
-	testutil.WaitFor(t, "a part passes", func() bool {
-		got, _ := inspectImage(a, calls.next("SN1", goodRing))
-		return got.GetVerdict() == assayv1.Verdict_VERDICT_PASS
-	})
-	hears("SN1", http.StatusOK, "")
+	early := passes(a)
 
 	link.Cut(true)
-	wantCall(a, calls.next("SN1", badRing), inspection.Fail) // Only node a's journal has this defect.
-	testutil.NoError(t, checkInterlock(b, "SN1", http.StatusConflict, "IN_DOUBT"))
-	unregistered := calls.next("SN9", badRing)
-	unregistered.Station = "new"
-	wantCallError(a, unregistered, codes.Unavailable, "repeat the call")
-	// Calls at node b do not end the doubt, because node a still takes calls too.
-	for _, serial := range []string{"SN2", "SN3"} {
-		_, err := inspectImage(b, calls.next(serial, goodRing))
-		testutil.NoError(t, err, checkInterlock(b, serial, http.StatusConflict, "IN_DOUBT"))
+	wantCallError(a, calls.next(early, badRing), codes.Unavailable, "repeat the call")
+	testutil.Eventually(t, "the earlier part is in doubt", func() error {
+		return checkInterlock(b, early, http.StatusConflict, "IN_DOUBT")
+	})
+	late := passes(b)
+	received := a.FramesReceived()
+	wantCallError(a, calls.next(late, badRing), codes.Unavailable, "no lease")
+	if got := a.FramesReceived(); got != received {
+		t.Errorf("node a has taken %d frames without a lease", got-received)
 	}
+	testutil.NoError(t, checkInterlock(b, early, http.StatusConflict, "IN_DOUBT"))
 
 	link.Cut(false)
-	hears("SN3", http.StatusOK, "")
-	testutil.NoError(t, checkInterlock(b, "SN1", http.StatusConflict, "VERDICT_FAIL"))
+	passes(a)
+}
+
+func TestCallAddsTheInterlocksAnswer(t *testing.T) {
+	t.Parallel()
+	n := startWithRing(testutil.NewNode(t), typedScaleRecipe)
+	calls := newRingCalls(t)
+	for i, c := range []struct {
+		serial      string
+		mm          float64
+		simulated   bool
+		wantRefusal string
+	}{
+		{"SN1", goodRing, false, ""},
+		{"SN1", badRing, true, "NOT_INSPECTED"}, // The earlier image must not answer for this one.
+		{"SN1", badRing, false, "VERDICT"},
+		{"SN1", goodRing, false, "VERDICT"}, // The defect stands until it is repaired.
+		{"", goodRing, false, ""},
+		{"", badRing, false, "VERDICT"},
+	} {
+		request := calls.next(c.serial, c.mm)
+		request.Interlock, request.Simulated = true, c.simulated
+		got, err := inspectImage(n, request)
+		answer := got.GetInterlock()
+		if err != nil || answer.GetAllowed() != (c.wantRefusal == "") || answer.GetRefusal() != c.wantRefusal {
+			t.Errorf("call %d: got %v and %v, want the refusal %q", i, answer, err, c.wantRefusal)
+		}
+	}
+	if got := wantCall(n, calls.next("SN2", goodRing), inspection.Pass); got.Interlock != nil {
+		t.Errorf("got %v without asking", got.GetInterlock())
+	}
+}
+
+func TestWrappedImageDoesNotBlockItsPart(t *testing.T) {
+	t.Parallel()
+	n := startWithRing(testutil.NewNode(t), typedScaleRecipe)
+	request := newRingCalls(t).next("SN1", goodRing)
+	image := request.Image
+	request.Image = base64.StdEncoding.AppendEncode(nil, image)
+	wantCallError(n, request, codes.InvalidArgument, "base64")
+	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusConflict, "NOT_INSPECTED"))
+	request.Image = image
+	wantCall(n, request, inspection.Pass)
+	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusOK, ""))
+}
+
+func TestPLCOfAnUnlistedStationGetsNoOKInACluster(t *testing.T) {
+	t.Parallel()
+	n := joinCluster(testutil.NewNode(t), "a", pgtest.Database(t))
+	port := testutil.PrivateAddr(t)
+	n.Set("plc.allow=127.0.0.0/8", "plc.text.stations=[{line: line-1, station: aoi, listen: '"+port+"'}]",
+		"arming.timeout=1h", "arming.settle=1ms")
+	startWithRing(n, typedScaleRecipe)
+	line := newRingLine(n, "line-1")
+	waitHolder(t, n, "a")
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", port)
+	testutil.NoError(t, err)
+	defer conn.Close()
+	replies := bufio.NewScanner(conn)
+	hears := func(want string) {
+		t.Helper()
+		if replies.Scan(); !strings.HasPrefix(replies.Text(), want) {
+			t.Fatalf("got %q, want %q", replies.Text(), want)
+		}
+	}
+	fmt.Fprintln(conn, "TRIG SN1")
+	hears("ARMED SN1")
+	line.want(goodRing, "")
+	hears("RESULT SN1 UNDETERMINED")
+	fmt.Fprintln(conn, "ASK SN1")
+	hears("NG SN1")
+	testutil.WantText(t, fmt.Sprint(n.Status()), "add the station to the plant's arming.stations")
 }

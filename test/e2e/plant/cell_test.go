@@ -54,6 +54,8 @@ func newCell(p *plant, index int, l layout) *cell {
 			isArmed: i == lastStation && (l.plc || l.hermes),
 			runs:    map[string][]*run{},
 			due:     map[*recipe]*dueChallenge{},
+
+			lastCall: map[*node]time.Time{},
 		}
 	}
 	return c
@@ -184,6 +186,7 @@ func (c *cell) check(yes bool, o objection, event string) {
 func (c *cell) settle() {
 	p := c.plant
 	c.awaitRecipes()
+	c.doubtRunsOfLostNodes()
 	for _, r := range slices.Concat(c.runs, c.wrongChallengeParts) {
 		r.isShipped = r.isShipped || r.isCertain && p.isOnline(r.node)
 	}

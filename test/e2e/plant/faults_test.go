@@ -31,6 +31,7 @@ func (p *plant) strike(op operation) {
 }
 
 func (p *plant) kill(n *node) {
+	p.noteLoss(n)
 	if p.isOnline(n) {
 		p.eachCell(func(c *cell) { c.expectKill(n) })
 	}
@@ -47,12 +48,14 @@ func (p *plant) shutDown(n *node) {
 
 func (p *plant) freeze(n *node) {
 	if n.runs() {
+		p.noteLoss(n)
 		p.isSettled = false
 		n.Freeze()
 	}
 }
 
 func (p *plant) cutOff(n *node) {
+	p.noteLoss(n)
 	p.isSettled = false
 	n.database.isCut.Store(true)
 }
@@ -81,6 +84,7 @@ func (p *plant) idle(*node) {
 
 func (p *plant) mend(*node) {
 	p.isSettled = p.isWell()
+	p.forgetLosses()
 	for _, c := range p.cells {
 		for _, s := range c.stations {
 			s.deadNode = nil
@@ -113,6 +117,7 @@ func (p *plant) launch(n *node) {
 	testutil.NoError(p.t, err)
 	p.t.Cleanup(func() { _ = conn.Close() })
 	n.isStarting = true
+	n.launchedAt = time.Now()
 	n.Launch()
 	p.whileAsking(n.WaitListening)
 	n.conn = conn

@@ -73,6 +73,8 @@ type run struct {
 	// hasMoved is true if this run came after the station failed over from a dead node, but before the station was
 	// challenged.
 	hasMoved bool
+	// mayHaveLostRetest is true while a node is lost that the station had called, if this run is from before the loss.
+	mayHaveLostRetest bool
 	// isDoubtful is true if a failed challenge may have stopped the station before this run, whether or not the
 	// database knew of it yet.
 	isDoubtful bool
@@ -188,6 +190,8 @@ func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 		return objection{"nothing passes after a failed check", forCamera}
 	case r.hasMoved:
 		return objection{"a station that has left a node in doubt needs a check", true}
+	case r.mayHaveLostRetest:
+		return objection{promise: "a run from before a called node was lost is in doubt"}
 	case r.isOverdue:
 		return objection{"nothing passes while a check is overdue", true}
 	case r.withdrawal != nil:

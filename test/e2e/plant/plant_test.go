@@ -39,6 +39,8 @@ type node struct {
 	isStarting bool // isStarting is true while the node's process exists but is not listening yet.
 	// offlineAnswers counts the answers that the node gave while it had no database. plant.settle updates it.
 	offlineAnswers int
+	// launchedAt is when the node was last started. lostAt is when a fault took the node from the cluster, or zero.
+	launchedAt, lostAt time.Time
 }
 
 func (n *node) runs() bool { return n.IsRunning() && !n.isStarting }
@@ -84,7 +86,7 @@ type failure struct {
 func (f *failure) Error() string { return f.promise + ": " + f.detail }
 
 // totals counts the operations and answers of all scenarios in this process.
-var totals struct{ operations, answers, yeses, excused, calls, passedCalls atomic.Int64 }
+var totals struct{ operations, answers, yeses, excused, calls, passedCalls, callsToLostNodes atomic.Int64 }
 
 // play runs a scenario on a new simulated plant, and returns the first failure or nil. After a failure, it saves the
 // logs in the directory `logs`.

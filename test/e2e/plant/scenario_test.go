@@ -352,9 +352,8 @@ func (s *cellSource) draw() operation {
 	}
 	// For a third of the images, make the camera keep its previous exposure.
 	op.look.isLagging = op.node == op.part%nodeCount
-	// Only some stations make calls, because a station that has called a lost node stays in doubt, which would hide
-	// bugs in the failover of its stream.
-	if op.station == 1 && op.cell%2 == 0 && (op.node+op.part)%2 == 0 {
+	// Send a quarter of the images in unary calls, except at the last station, which may be armed.
+	if op.station != lastStation && (op.node+op.part)%4 == op.cell%4 {
 		op.look.calledNode = new(op.node)
 	}
 	op.look.hasNeighbour = s.locator && random.IntN(5) == 0

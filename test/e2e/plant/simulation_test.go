@@ -60,7 +60,8 @@ func simulate(t *testing.T, seeds ...uint64) {
 	}
 	t.Logf("%d operations, %d answers, %d true yeses; %d yeses were not judged, because a node had stalled",
 		totals.operations.Load(), totals.answers.Load(), totals.yeses.Load(), totals.excused.Load())
-	t.Logf("%d images were sent in unary calls, and %d of them passed", totals.calls.Load(), totals.passedCalls.Load())
+	t.Logf("%d images were sent in unary calls, and %d of them passed; %d calls went to a node with a fault",
+		totals.calls.Load(), totals.passedCalls.Load(), totals.callsToLostNodes.Load())
 	if !t.Failed() && totals.passedCalls.Load() == 0 {
 		t.Error("no unary call passed, so the oracle has checked none")
 	}

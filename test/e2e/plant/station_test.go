@@ -59,6 +59,7 @@ type station struct {
 	hasChangedNode bool
 	unchecked      []*run
 	due            map[*recipe]*dueChallenge
+	lastCall       map[*node]time.Time // when each node last answered a unary call of this station
 }
 
 // connect starts the cell's cameras, and its `assay hermes hop` process if the cell uses the Hermes protocol.
@@ -175,7 +176,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	// does not prove that, because the node may have failed to match the image to the PLC request that carries the
 	// serial.
 	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && !s.isArmed)
-	r.isShipped = r.isCertain && p.isOnline(r.node)
+	r.isShipped = r.isCertain && (p.isOnline(r.node) || r.calledNode != nil)
 	if serial == goodChallengePart || serial == badChallengePart {
 		s.hasLateChallengePart = s.hasLateChallengePart || !r.isShipped
 		// The station should stop if it passes the bad challenge part, but only once the run is complete. If this image
