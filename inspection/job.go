@@ -54,6 +54,8 @@ type Job struct {
 	// HasIdempotencyKey is true if the frame came in a unary call whose sender chose the frame's key. Another node may
 	// then be receiving the same key.
 	HasIdempotencyKey bool
+	// FreeRunning is true if the frame's camera has said that it has no trigger.
+	FreeRunning bool
 }
 
 // RefusesRepeats reports whether an image identical to the camera's previous one should be refused. Simulated frames

@@ -268,14 +268,20 @@ func isCompleteJPEG(data []byte) bool {
 	return bytes.HasPrefix(data, []byte{0xFF, 0xD8}) && bytes.LastIndex(data, []byte{0xFF, 0xD9}) > 0
 }
 
-// captureTime returns when the buffer was captured, allowing for the time that it waited in the driver.
+// captureTime returns when the buffer was captured, allowing for the time that it waited in the driver. It returns the
+// zero time if the driver has not dated the buffer by the monotonic clock.
 func captureTime(b C.struct_v4l2_buffer) time.Time {
 	now := time.Now()
 	stamp := time.Duration(b.timestamp.tv_sec)*time.Second + time.Duration(b.timestamp.tv_usec)*time.Microsecond
 	var uptime unix.Timespec
 	otherClock := b.flags&C.V4L2_BUF_FLAG_TIMESTAMP_MASK != C.V4L2_BUF_FLAG_TIMESTAMP_MONOTONIC
 	if stamp == 0 || otherClock || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
-		return now
+		return time.Time{}
 	}
-	return now.Add(stamp - time.Duration(uptime.Nano()))
+	// With its option clock=CLOCK_REALTIME, uvcvideo uses the wall clock, but still sets the flag.
+	age := time.Duration(uptime.Nano()) - stamp
+	if age < -time.Second {
+		return time.Time{}
+	}
+	return now.Add(-age)
 }

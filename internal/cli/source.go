@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -175,6 +176,8 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 // files, which view they show, and whether the source is working. Call Declare after Open.
 func (f *SourceFlags) Declare(c *camera.StreamConfig) {
 	c.Files = f.Watch != "" || !f.Live()
+	c.FreeRunning = f.video != "" || f.videoCamera.used() ||
+		f.genicam.Device != "" && !strings.HasPrefix(f.genicam.Trigger, "Line")
 	switch {
 	case f.Camera != nil:
 		c.Fault = func() string { return f.Camera.LiveStats().Fault() }

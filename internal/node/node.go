@@ -86,6 +86,7 @@ type Node struct {
 	features     []api.Feature
 	jobs         *jobOrders
 	cameras      *cameras.Registry
+	freeRunning  freeRunningCameras
 	peers        *cluster.Peers // nil on a standalone node
 	access       *access.Registry
 	firstAdmin   *access.FirstAdmin
@@ -287,7 +288,10 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.CommitGroup = c.CommitGroup
 	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
 	cfg.Now = n.store.WallClock
-	cfg.Recorded = n.liveFrames.Recorded
+	cfg.Recorded = func(job *inspection.Job, r inspection.Result, image *inspection.Buffer) {
+		n.liveFrames.Recorded(job, r, image)
+		n.freeRunning.note(job, r.Image)
+	}
 	n.capacity = n.newCapacityMeter() //nolint:contextcheck // its probes of peers end with the router
 	cfg.Answered = n.capacity.Observe
 	cfg.Excesses = n.engine.Excesses

@@ -80,6 +80,9 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
 	s.Warnings = slices.Concat(s.Warnings, n.unvalidatedModelWarnings(ctx), n.goldenSetWarnings())
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
+	if free, err := n.store.DiskFree(); err == nil {
+		s.Warnings = append(s.Warnings, n.freeRunning.warnings(uint64(max(free, 0)))...)
+	}
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
 	s.Warnings = append(s.Warnings, capacityWarnings(s.Capacity)...)
 	s.Warnings = append(s.Warnings, excessWarnings(n.cfg.Name(), n.engine.Excesses())...)

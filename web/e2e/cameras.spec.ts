@@ -148,6 +148,29 @@ test.describe('an engineer', () => {
   })
 })
 
+test.describe('an engineer with an IP camera', () => {
+  test.use({ nodeSetup: {} })
+
+  test('gives the camera a trigger and a delay', async ({ node, page, review }) => {
+    const cameras = { door: { rtsp: { url: 'rtsp://127.0.0.1:1/stream' } } }
+    const config = { ...station, nodes: [node.grpcAddress], cameras }
+    writeFileSync(node.path('cameras.yaml'), JSON.stringify(config, null, 2))
+    await node.post('v1/stations', { ...station, by: 'test' })
+    startAgent(node)
+    await review.open(node, { hash })
+
+    const panel = page.locator('.camera-panel:visible')
+    await expect(panel).toContainText('Every image counts as a part')
+    await panel.getByRole('combobox', { name: 'Trigger' }).selectOption('Software')
+    await panel.getByRole('spinbutton', { name: 'Delay of the images' }).fill('400')
+    await review.button('Apply').click()
+    await expect(review.button('Take an image')).toBeVisible()
+    expect(readFileSync(node.path('cameras.yaml'), 'utf8')).toContain('400ms')
+    await expect(panel.getByRole('spinbutton', { name: 'Delay of the images' })).toHaveValue('400')
+    await review.screenshot('cameras-trigger')
+  })
+})
+
 test.describe('a viewer', () => {
   test.use({
     operator: '',

@@ -85,6 +85,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		Simulated: s.cfg.Simulated,
 
 		Files:        s.cfg.Files,
+		FreeRunning:  s.cfg.FreeRunning,
 		Settable:     s.cfg.Settings != nil,
 		SettingsView: s.cfg.SettingsView,
 	})

@@ -38,6 +38,8 @@ type StreamConfig struct {
 	Simulated bool
 	// Files is set if the images are read from files. The node then does not check their camera settings.
 	Files bool
+	// FreeRunning is set if the camera has no trigger. The node then warns if its frames would soon fill the disk.
+	FreeRunning bool
 	// Settings is for clients that configure their camera from Stream.CameraSettings. It returns the settings now in
 	// effect, or inspection.SettingsUnknown during a change. It is called four times a second and must not block. Such
 	// clients must also set Frame.CameraSettings in each frame.

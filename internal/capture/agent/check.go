@@ -11,6 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/capture/trigger"
 	"github.com/assay-vision/assay/internal/capture/video"
 )
 
@@ -136,6 +138,11 @@ func (c *checker) captureFirst(ctx context.Context, k sourceConfig) (camera.Acqu
 			return acq, nil
 		case errors.Is(err, camera.ErrAcquisition):
 			lastGap = err
+		// A USB or IP camera refuses a trigger until it streams.
+		case errors.Is(err, trigger.ErrNoFreshFrame):
+			gaps--
+			lastGap = err
+			syncutil.Sleep(ctx, 100*time.Millisecond)
 		case err == nil || ctx.Err() == nil:
 			return acq, err
 		}
@@ -182,6 +189,9 @@ func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 	}
 	if err := checkRecipe(s, c.cam.Recipe); err != nil {
 		return err
+	}
+	if err := c.cam.checkDelay(s); err != nil {
+		c.add(Error, "%v", err)
 	}
 	if frame.Image.Data == nil {
 		c.add(OK, "node: connected")

@@ -87,6 +87,9 @@ type Camera struct {
 	// wanted returns the camera settings that the recipe asks for. It must be set only on temporary copies of a Camera,
 	// because a reload detects changes with reflect.DeepEqual, and non-nil functions never compare equal.
 	wanted func() inspection.CameraSettings
+	// preview gets the frames of a triggered USB or IP camera that are not sent. Like `wanted`, it must be set only on
+	// temporary copies.
+	preview func(inspection.Frame)
 }
 
 // Client contains the connection settings to use when the configuration file does not specify any.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -108,6 +109,9 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 		set(source, "url", text(u.String()))
 	default:
 		return nil, fmt.Errorf("kind %q: use genicam, uvc, rtsp or watch, or edit the agent's file", c.GetKind())
+	}
+	if c.GetKind() == "uvc" || c.GetKind() == "rtsp" {
+		setTriggerAndDelay(source, c.GetTrigger(), proto.ToDuration(c.GetDelay()))
 	}
 	return source, nil
 }

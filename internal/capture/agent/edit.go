@@ -170,5 +170,11 @@ func (c Camera) summary() string {
 			fmt.Fprintf(&out, "%s: %s\n", f.Name, f.Value)
 		}
 	}
+	if r := c.RTSP; r != nil && (r.Trigger != "" || r.Delay != 0) {
+		fmt.Fprintf(&out, "trigger: %s\ndelay: %v\n", r.Trigger, r.Delay)
+	}
+	if u := c.UVC; u != nil && u.Trigger != "" {
+		fmt.Fprintf(&out, "trigger: %s\n", u.Trigger)
+	}
 	return validText(out.String())
 }

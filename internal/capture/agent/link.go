@@ -284,6 +284,9 @@ func (l *link) announcement() *assayv1.Agent {
 		if w := r.cam.Watch; w != nil && w.CSV == "" {
 			c.SerialFromName = new(!w.NoSerial)
 		}
+		if ip := r.cam.RTSP; ip != nil && ip.Delay > 0 {
+			c.Delay = proto.FromDuration(ip.Delay)
+		}
 		for _, v := range s.Recent {
 			c.Recent = append(c.Recent, proto.FromVerdict(v.Verdict))
 		}

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -316,4 +318,27 @@ func BenchmarkFramesBesidePreviews(b *testing.B) {
 	}
 	b.ReportMetric(float64(previews.Load()), "previews")
 	b.ReportMetric(float64(s.camera("top").Lost), "lost")
+}
+
+func TestConsoleSetsTheTriggerOfAnIPCamera(t *testing.T) {
+	t.Parallel()
+	s := newAgentFixture(t)
+	s.start("  top: {rtsp: {url: 'rtsp://127.0.0.1:1/live'}}")
+	c := s.console()
+	if reply := c.do(
+		change(&assayv1.CameraChange{Trigger: "software"}),
+	); !strings.Contains(
+		reply.Message,
+		"set delay",
+	) {
+		t.Errorf("a trigger without a delay: got %v", reply)
+	}
+	reply := c.do(change(&assayv1.CameraChange{Trigger: "software", Delay: durationpb.New(400 * time.Millisecond)}))
+	if !strings.Contains(reply.After, "trigger: software\ndelay: 400ms") || !s.camera("top").Triggers {
+		t.Errorf("got %v and %+v, want a triggered camera", reply, s.camera("top"))
+	}
+	reply = c.do(&assayv1.AgentCommand{Action: &assayv1.AgentCommand_Trigger{Trigger: true}})
+	if !strings.Contains(reply.Message, "no picture") {
+		t.Errorf("a trigger while the camera is away: got %v", reply)
+	}
 }

@@ -127,6 +127,7 @@ func (r *runner) connect(client Client) (*camera.Stream, error) {
 	}
 	cfg.Simulated = r.simulated
 	cfg.Files = !r.traits.live
+	cfg.FreeRunning = r.traits.freeRunning
 	if !r.traits.ownViews {
 		cfg.View = r.cam.View
 	}
@@ -240,6 +241,7 @@ func (r *runner) openSource() error {
 	key, k := r.cam.kind()
 	cam := r.cam
 	cam.wanted = r.wantedSettings
+	cam.preview = r.tap.publish
 	in, err := cam.openLabelled(k, r.log)
 	if err != nil {
 		return err

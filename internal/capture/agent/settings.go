@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -94,6 +95,9 @@ func (a *Agent) changeCamera(r *runner, change *assayv1.CameraChange, reply *ass
 		}
 		return a.edit(r.cam.Name, reply, withNoSerial(r.cam, change.GetNoSerial()))
 	}
+	if r.cam.RTSP != nil || r.cam.UVC != nil {
+		return a.edit(r.cam.Name, reply, withTrigger(r.cam, change))
+	}
 	c, err := r.controls()
 	if err != nil {
 		return err
@@ -110,6 +114,32 @@ func withNoSerial(cam Camera, noSerial bool) func(cameras *yaml.Node) error {
 		}
 		set(source, "no_serial", plain(strconv.FormatBool(noSerial)))
 		return nil
+	}
+}
+
+// withTrigger returns a function that writes a new trigger and delay into the YAML entry of a USB or IP camera.
+func withTrigger(cam Camera, change *assayv1.CameraChange) func(cameras *yaml.Node) error {
+	return func(cameras *yaml.Node) error {
+		kind, _ := cam.kind()
+		source := valueOf(valueOf(cameras, cam.Name), kind)
+		switch {
+		case change.Exposure != nil || change.Gain != nil || change.Rate != nil || change.Region != nil:
+			return fmt.Errorf("camera %s does not use GenICam: set it in the agent's file", cam.Name)
+		case source == nil || isShared(source):
+			return errShared
+		}
+		setTriggerAndDelay(source, change.GetTrigger(), proto.ToDuration(change.GetDelay()))
+		return nil
+	}
+}
+
+// setTriggerAndDelay writes those of the two values that are set. They are validated when the edited file is parsed.
+func setTriggerAndDelay(source *yaml.Node, mode string, delay time.Duration) {
+	if mode != "" {
+		set(source, "trigger", text(mode))
+	}
+	if delay != 0 {
+		set(source, "delay", text(delay.String()))
 	}
 }
 

@@ -31,6 +31,8 @@ type traits struct {
 	claim   claim
 	live    bool // live is true if frames cannot be read a second time, as with a real camera.
 	replay  bool // replay is true if the frames come from a recording rather than from current production.
+	// freeRunning is true if the source sends frames at its own pace, whether or not a part is there.
+	freeRunning bool
 	// ownViews is true if the source may set each frame's view itself, overriding the configured view.
 	ownViews bool
 }

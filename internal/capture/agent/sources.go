@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/genicam"
 	"github.com/assay-vision/assay/internal/capture/rtsp"
 	"github.com/assay-vision/assay/internal/capture/strips"
+	"github.com/assay-vision/assay/internal/capture/trigger"
 	"github.com/assay-vision/assay/internal/capture/video"
 )
 
@@ -79,7 +80,10 @@ func Discover() ([]Found, error) {
 			Is: func(c Camera) bool {
 				return c.UVC != nil && realPath(c.UVC.Device) == realPath(d.Path)
 			},
-			Entry: []string{fmt.Sprintf("device: %q", d.Path)},
+			Entry: []string{
+				fmt.Sprintf("device: %q", d.Path),
+				"# trigger: software # one frame for each request; without it, each frame counts as a part",
+			},
 		})
 	}
 	return found, err
@@ -119,6 +123,8 @@ func (g *GenICam) traits() traits {
 		claim:    claim{name: "device " + g.Device},
 		live:     true,
 		ownViews: g.LineScan != nil,
+		// A line-scan camera finds its parts by the encoder.
+		freeRunning: g.LineScan == nil && (g.trigger() == genicam.TriggerFree || g.Rate > 0),
 	}
 }
 
@@ -170,12 +176,18 @@ func (r *RTSP) prepare(cfg *Config) error {
 	return r.Validate()
 }
 
-func (r *RTSP) traits() traits { return traits{address: r.Address(), live: true} }
+func (r *RTSP) traits() traits {
+	return traits{address: r.Address(), live: true, freeRunning: !r.Trigger.IsSoftware()}
+}
 
 func (r *RTSP) open(c Camera, log *slog.Logger) (*input, error) {
 	cfg := r.Config
 	cfg.Name = c.Name
-	return liveInput(rtsp.Open(cfg, log))
+	src, err := rtsp.Open(cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	return c.liveInput(src, cfg.Trigger, cfg.TriggerConfig()), nil
 }
 
 // UVC configures a USB Video Class camera, such as a webcam.
@@ -190,20 +202,29 @@ func (u *UVC) traits() traits {
 		address: u.Device,
 		claim:   claim{name: u.Device},
 		live:    true,
+
+		freeRunning: !u.Trigger.IsSoftware(),
 	}
 }
 
 func (u *UVC) open(c Camera, log *slog.Logger) (*input, error) {
 	cfg := u.UVCConfig
 	cfg.Name = c.Name
-	return liveInput(video.OpenUVC(cfg, log))
-}
-
-func liveInput(src camera.Live, err error) (*input, error) {
+	src, err := video.OpenUVC(cfg, log)
 	if err != nil {
 		return nil, err
 	}
-	return &input{Source: src, stats: src.LiveStats}, nil
+	return c.liveInput(src, cfg.Trigger, cfg.TriggerConfig()), nil
+}
+
+// liveInput returns the input for a camera that can only run freely, with a software trigger if mode asks for one.
+func (c Camera) liveInput(src camera.Live, mode trigger.Mode, cfg trigger.Config) *input {
+	if !mode.IsSoftware() {
+		return &input{Source: src, stats: src.LiveStats}
+	}
+	cfg.Preview = c.preview
+	triggered := trigger.New(src, cfg)
+	return &input{Source: triggered, stats: triggered.LiveStats, trigger: triggered.Trigger}
 }
 
 // Video configures a video file as a source. The file is sent from the beginning each time the source starts.
@@ -224,7 +245,7 @@ func (v *Video) prepare(cfg *Config) error {
 	return v.Validate()
 }
 
-func (v *Video) traits() traits { return traits{address: v.Path, replay: true} }
+func (v *Video) traits() traits { return traits{address: v.Path, replay: true, freeRunning: true} }
 
 func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 	rounds := 1

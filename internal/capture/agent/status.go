@@ -177,7 +177,7 @@ func (r *runner) status() CameraStatus {
 		s.Forgotten = stats.DiscardedReports
 		err := stream.Connected()
 		if s.Connected = err == nil; s.Connected {
-			s.NodeProblem = errorText(checkRecipe(stream, s.Recipe))
+			s.NodeProblem = errorText(cmp.Or(checkRecipe(stream, s.Recipe), r.cam.checkDelay(stream)))
 		} else if s.State != Ended {
 			s.NodeProblem = noNodeError(err).Error()
 		}
@@ -267,6 +267,22 @@ func checkRecipe(s *camera.Stream, recipe string) error {
 	if known := s.Recipes(); recipe != "" && !slices.Contains(known, inspection.CleanName(recipe)) {
 		return fmt.Errorf("the node has no recipe %q: teach or add it, or use one of: %s",
 			recipe, cmp.Or(strings.Join(known, ", "), "(none)"))
+	}
+	return nil
+}
+
+// checkDelay returns an error if an IP camera's delay leaves no time for a verdict.
+func (c Camera) checkDelay(s *camera.Stream) error {
+	if c.RTSP == nil {
+		return nil
+	}
+	if budget := cmp.Or(c.Budget, s.Budget(c.Recipe)); c.RTSP.Delay > 0 && c.RTSP.Delay >= budget {
+		return fmt.Errorf(
+			"the camera's delay of %v uses up the budget of %v, so every part gets the fallback verdict: "+
+				"raise the recipe's budget, or set budget for this camera",
+			c.RTSP.Delay,
+			budget,
+		)
 	}
 	return nil
 }

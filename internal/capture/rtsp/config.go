@@ -16,6 +16,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/base"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/trigger"
 	"github.com/assay-vision/assay/internal/capture/video"
 )
 
@@ -48,6 +49,14 @@ type Config struct {
 	// Use each frame's arrival time instead of its timestamp. Set this only if the camera's timestamps are wrong,
 	// because delayed frames then look fresh.
 	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
+	// With `software`, the camera keeps running, but only the first picture that is exposed after each request is sent.
+	// That needs `delay`, and excludes `ignore_timestamps`. With `free`, each picture counts as a part. Values: `free`,
+	// `software`. Default: `free`.
+	Trigger trigger.Mode `yaml:"trigger,omitempty"`
+	// The time from a picture's exposure until the picture arrives, such as `400ms`. The stream does not reveal this time,
+	// so measure it, and round it up. **If the value is too small, a request can get a picture of the part before.** The
+	// delay counts in each frame's age, and so uses up a part of the recipe's budget. Values: up to `10s`. Default: none.
+	Delay time.Duration `yaml:"delay,omitempty"`
 	// The maximum size of a decoded frame, which is 3 x width x height. Values: bytes. Default: 64 MiB.
 	MaxBytes     int64 `yaml:"max_bytes,omitempty"`
 	video.Colour `yaml:",inline"`
@@ -74,7 +83,36 @@ func (c Config) Validate() error {
 	case c.Timeout < 0 || c.MaxBytes < 0:
 		return fmt.Errorf("%w: timeout or max_bytes is negative: leave it out for the default", inspection.ErrInvalid)
 	}
-	return c.Colour.Validate()
+	return cmp.Or(c.validateTrigger(), c.Colour.Validate())
+}
+
+// minDelay and maxDelay limit Config.Delay. The lower limit catches a wrong unit.
+const minDelay, maxDelay = time.Millisecond, 10 * time.Second
+
+func (c Config) validateTrigger() error {
+	switch isTriggered := c.Trigger.IsSoftware(); {
+	case c.Delay != 0 && (c.Delay < minDelay || c.Delay > maxDelay):
+		return fmt.Errorf(
+			"%w: delay is %v: give %v to %v, such as 400ms",
+			inspection.ErrInvalid,
+			c.Delay,
+			minDelay,
+			maxDelay,
+		)
+	case isTriggered && c.Delay == 0:
+		return fmt.Errorf("%w: an IP camera's pictures arrive late, so without a stated delay a request would get a "+
+			"picture of the part before: measure the delay as docs/how-to/cameras.md shows, and set delay",
+			inspection.ErrInvalid)
+	case isTriggered && c.IgnoreTimestamps:
+		return fmt.Errorf("%w: with ignore_timestamps, an old picture would look fresh after a stall, and answer a "+
+			"request: remove ignore_timestamps, or the trigger", inspection.ErrInvalid)
+	}
+	return c.Trigger.Validate()
+}
+
+// TriggerConfig says how a software trigger must treat the frames of this camera's Source.
+func (c Config) TriggerConfig() trigger.Config {
+	return trigger.Config{Name: c.Name, Delay: c.Delay, Margin: onTimeTolerance}
 }
 
 // parse parses the URL. Its error never quotes the URL, which may contain a password.

@@ -21,7 +21,8 @@ var (
 	errPacketLoss = errors.New("packets of the frame were lost: " + lossRemedy)
 	errFrameLoss  = errors.New("the frame did not arrive: " + lossRemedy + "; check fps if it is set")
 	errUnsettled  = errors.New(
-		"the frame's age is unknown at the start of a stream: if this lasts, set ignore_timestamps",
+		"the frame's age is unknown at the start of a stream: if this lasts, set ignore_timestamps, " +
+			"which excludes a trigger",
 	)
 	errLag = errors.New("the stream lags behind its timestamps: lower the bit rate; " +
 		"if the camera's timestamps are wrong, set ignore_timestamps")
@@ -70,6 +71,7 @@ func newReceiver(config Config, queue *camera.Queue) *receiver {
 	return &receiver{
 		config:    config,
 		queue:     queue,
+		clock:     clock{strict: config.Trigger.IsSoftware()},
 		intervals: frameIntervalEstimator{fps: config.FPS},
 		lastGap:   errPacketLoss,
 	}
@@ -105,7 +107,7 @@ func (r *receiver) handlePacket(p *rtp.Packet, now time.Time) {
 func (r *receiver) countMissing(f *frame, atLeast int) int {
 	n := max(r.intervals.add(f.pts, f.lostBefore), atLeast)
 	if !r.joining() {
-		r.queue.PutMissing(f.acquisition(), uint64(n), errFrameLoss)
+		r.queue.PutMissing(r.acquisition(f.frameTime), uint64(n), errFrameLoss)
 	}
 	return n
 }
@@ -114,8 +116,9 @@ func (r *receiver) countMissing(f *frame, atLeast int) int {
 // be decoded, so they do not count as lost while joining. If no image ever arrives, the watch method reports why.
 func (r *receiver) joining() bool { return r.queue.LiveStats().Whole == 0 }
 
-func (s frameTime) acquisition() camera.Acquisition {
-	return camera.Acquisition{Name: s.due.Format("15:04:05.000"), Due: s.due}
+func (r *receiver) acquisition(at frameTime) camera.Acquisition {
+	exposed := at.due.Add(-r.config.Delay)
+	return camera.Acquisition{Name: exposed.Format("15:04:05.000"), Due: exposed}
 }
 
 func (r *receiver) deliver(at frameTime, im inspection.Image) {
@@ -123,7 +126,7 @@ func (r *receiver) deliver(at frameTime, im inspection.Image) {
 		r.gap(at, errUnsettled)
 		return
 	}
-	acq := at.acquisition()
+	acq := r.acquisition(at)
 	acq.Frame.Image = im
 	r.lastImage = time.Now()
 	r.queue.Up()
@@ -135,7 +138,7 @@ func (r *receiver) deliver(at frameTime, im inspection.Image) {
 func (r *receiver) gap(at frameTime, why error) {
 	r.lastGap = why
 	if !r.joining() || errors.Is(why, inspection.ErrImageTooLarge) || errors.Is(why, errSize) {
-		r.queue.PutIncomplete(at.acquisition(), why)
+		r.queue.PutIncomplete(r.acquisition(at), why)
 	}
 }
 

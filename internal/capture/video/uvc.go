@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/capture/trigger"
 	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
@@ -39,6 +40,10 @@ type UVCConfig struct {
 	FPS float64 `yaml:"fps,omitempty"`
 	// How long the camera may send no frame before it is reported as unreachable. Default: `5s`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
+	// With `software`, the camera keeps running, but only one frame is sent for each request. That is the second frame
+	// after the request, because the first may have been exposed before it. With `free`, each frame counts as a part.
+	// Values: `free`, `software`. Default: `free`.
+	Trigger trigger.Mode `yaml:"trigger,omitempty"`
 	// The maximum image size. Values: bytes. Default: 64 MiB.
 	MaxBytes int64 `yaml:"max_bytes,omitempty"`
 	Colour   `yaml:",inline"`
@@ -59,8 +64,12 @@ func (c UVCConfig) Validate() error {
 	case c.Timeout < 0 || c.MaxBytes < 0:
 		return fmt.Errorf("%w: timeout or max_bytes is negative: leave it out for the default", inspection.ErrInvalid)
 	}
-	return c.Colour.Validate()
+	return cmp.Or(c.Trigger.Validate(), c.Colour.Validate())
 }
+
+// TriggerConfig says how a software trigger must treat the frames of this camera. The driver dates a frame by when its
+// transfer began, which is after its exposure, so one more frame is skipped.
+func (c UVCConfig) TriggerConfig() trigger.Config { return trigger.Config{Name: c.Name, Skip: 1} }
 
 // UVC is the live source of a USB camera.
 type UVC struct {
@@ -117,9 +126,15 @@ func (u *UVC) session(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
+		if m.Kind == child.Image && m.Captured.IsZero() && c.Trigger.IsSoftware() {
+			return camera.RetryLater{Err: errUndated, After: 3 * time.Second}
+		}
 		u.put(m)
 	}
 }
+
+var errUndated = errors.New("the driver does not say when a frame was taken, so an old frame could answer a request: " +
+	"load uvcvideo with clock=CLOCK_MONOTONIC, use another camera, or remove the trigger")
 
 func (u *UVC) put(m child.Message) {
 	u.queue.Up()

@@ -152,6 +152,7 @@ func (st *stream) receiveHello() error {
 	st.recipe = inspection.CleanName(h.GetRecipe())
 	st.simulated = h.GetSimulated()
 	st.files = h.GetFiles()
+	st.freeRunning = h.GetFreeRunning()
 	st.settingsView = inspection.CleanName(cmp.Or(h.GetSettingsView(), h.GetView()))
 	st.key.CleanNames()
 	first := st.key
@@ -284,7 +285,7 @@ func (st *stream) buildJob(
 	image *inspection.Buffer,
 	received time.Time,
 ) (job inspection.Job, err error) {
-	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received}
+	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received, FreeRunning: st.freeRunning}
 	f := &job.Frame
 	f.CleanNames()
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)

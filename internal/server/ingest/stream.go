@@ -46,8 +46,9 @@ type stream struct {
 	key    inspection.FrameKey
 	recipe string // default recipe for the stream's frames
 	// simulated is true if the camera's Hello message said that all its frames are simulated.
-	simulated bool
-	files     bool // files is true if the client said that it reads its images from files.
+	simulated   bool
+	files       bool // files is true if the client said that it reads its images from files.
+	freeRunning bool // freeRunning is true if the client said that its camera has no trigger.
 	// settingsView selects which of a recipe's camera settings this camera receives. A recipe can have different
 	// settings for each view.
 	settingsView string

@@ -645,7 +645,8 @@ export const en = (part: string) => ({
     aboutTables: 'An empty field means all. Times in the file are UTC.',
     aboutLabels:
       'A ZIP archive of the images that operators decided completely, ' +
-      'with their defects. Its summary.json counts those left out.',
+      'with their defects. Its summary.json counts those left out, ' +
+      'and warns of boxes that are too thin for training.',
   },
 
   alarms: {
@@ -756,6 +757,8 @@ export const en = (part: string) => ({
       `Camera ${camera} is changing to this product’s settings. If this lasts, notify an engineer.`,
     CAMERA_NOT_SETTABLE: (camera: string) =>
       `Camera ${camera} cannot take this product’s settings. Notify an engineer.`,
+    NOT_LISTED: () =>
+      'The PLC gets no OK, because the station is missing from the setting arming.stations. Notify an engineer.',
     IO_MODULE: () => 'The I/O module is not connected or not tested. Notify an engineer.',
     TAKEOVER: 'The node was restored from a backup. An admin must confirm the takeover.',
     NO_VIEW: (view: string) => `No camera takes the view ${view}. Notify an engineer.`,

@@ -606,7 +606,8 @@ export const zh = (part: string): Texts => ({
     },
     ignored: (names) => `列表的以下筛选条件不适用于导出：${names.join('、')}。`,
     aboutTables: '留空表示全部。文件中的时间为 UTC。',
-    aboutLabels: 'ZIP 压缩包，包含已完整复判的图像及其缺陷。未导出的数量见其中的 summary.json。',
+    aboutLabels:
+      'ZIP 压缩包，包含已完整复判的图像及其缺陷。其中的 summary.json 列出未导出的数量，并提示过细而无法用于训练的框。',
   },
 
   alarms: {
@@ -705,6 +706,7 @@ export const zh = (part: string): Texts => ({
     CAMERA_ADJUSTING: (camera) =>
       `相机 ${camera} 正在切换到此产品的设置。如长时间未完成，请通知工程师。`,
     CAMERA_NOT_SETTABLE: (camera) => `相机 ${camera} 无法使用此产品的设置。请通知工程师。`,
+    NOT_LISTED: () => '该工位未列入设置 arming.stations，因此 PLC 得不到 OK。请通知工程师。',
     IO_MODULE: () => 'I/O 模块未连接或未通过测试。请通知工程师。',
     TAKEOVER: '节点由备份恢复，需要管理员确认接管。',
     NO_VIEW: (view) => `没有相机拍摄视图 ${view}。请通知工程师。`,

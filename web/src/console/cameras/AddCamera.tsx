@@ -12,6 +12,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { useCameras, type StationProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { SerialChoice, useOtherSerialSource } from './SerialSource.tsx'
+import { freeRun, hasTriggerChoice, TriggerFields, triggerFields } from './TriggerSettings.tsx'
 import { useChange } from './useChange.tsx'
 
 interface Props extends StationProps {
@@ -110,6 +111,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const change = useChange(props.setup)
   const [picked, setPicked] = useState<string>()
   const [paced, setPaced] = useState(true)
+  const [trigger, setTrigger] = useState(freeRun)
   const otherSerialSource = useOtherSerialSource(props)
   const [noSerial = Boolean(otherSerialSource), setNoSerial] = useState<boolean>()
   const [typed, setTyped] = useState({
@@ -136,6 +138,8 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   if (choice === rtsp) {
     source = { kind: 'rtsp', device: typed.url.trim(), user: typed.user, password: typed.password }
   }
+  const kind = source?.kind ?? ''
+  if (hasTriggerChoice(kind)) source = { ...source, ...triggerFields(kind, trigger) }
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
@@ -219,6 +223,9 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
                 <input type="password" autoComplete="new-password" {...input('password')} />
               </Field>
             </>
+          )}
+          {hasTriggerChoice(kind) && (
+            <TriggerFields kind={kind} value={trigger} onChange={setTrigger} />
           )}
           <Field label={text.name} hint={text.nameHint}>
             <input required pattern={namePattern} {...input('name')} />

@@ -15,6 +15,7 @@ import { texts } from './i18n/index.ts'
 import { LiveView } from './LiveView.tsx'
 import { SerialSource } from './SerialSource.tsx'
 import { Settings } from './Settings.tsx'
+import { hasTriggerChoice, TriggerSettings } from './TriggerSettings.tsx'
 import { useChange } from './useChange.tsx'
 
 const tones: Record<string, Tone> = {
@@ -142,9 +143,9 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
         )}
       </LiveView>
       <ErrorText error={change.error} />
-      {camera.kind === 'genicam' ? (
-        <Settings {...{ camera, setup, box, onChanged }} />
-      ) : (
+      {camera.kind === 'genicam' && <Settings {...{ camera, setup, box, onChanged }} />}
+      {hasTriggerChoice(camera.kind) && <TriggerSettings {...{ camera, setup, onChanged }} />}
+      {camera.kind !== 'genicam' && !hasTriggerChoice(camera.kind) && (
         <p className="muted">{text.settingsInFile}</p>
       )}
       <div className="camera-facts">

@@ -210,6 +210,8 @@ export const warnings = {
     `The camera ${p.camera} sets its own brightness, so ${p.recipe} may pass a bad part. Give the product an exposure time and a gain.`,
   CAMERA_OTHER_RECIPE: (p: Params) =>
     `The camera ${p.camera} inspects ${p.used}, but the last job order named ${p.ordered}. Correct the job order.`,
+  CAMERA_FILLS_DISK: (p: Params) =>
+    `The camera ${p.camera} has no trigger, so each of its images counts as a part. At ${p.rate} images a second it stores ${p.per_hour} an hour, which would fill the disk within a day. Give the camera a trigger on its station’s page, or lower its image rate.`,
   CAMERA_SENDS_OLD_IMAGES: (p: Params) =>
     `The last image of the camera ${p.camera} is ${p.seconds} s older than usual. Check whether the camera sends old images, or its clock was set.`,
   VIEW_CLAIMED_TWICE:
@@ -229,7 +231,7 @@ export const warnings = {
   STATION_CHALLENGE_OVERDUE: (p: Params) =>
     `The challenge for ${p.recipe} is overdue. Inspect the challenge parts.`,
   STATION_NOT_LISTED:
-    'Only one node knows of this station’s PLC, so other nodes may judge its images without a request. Add the station to `arming.stations` in the configuration file.',
+    'This station’s PLC gets no OK, because only one node knows of it, and other nodes would accept single images for the station. Add the station to `arming.stations` in the plant’s settings.',
   SETUP_UNKNOWN_TO_NODE: (p: Params) =>
     `Node ${p.nodes} has a camera of this station and does not reach the database, so it may not know of the setup mode. Do not rely on that camera’s outputs.`,
   IMAGE_WITHOUT_REQUEST: (p: Params) =>

@@ -171,6 +171,8 @@ export const warnings: typeof en = {
     `相机 ${p.camera} 会自动调节亮度，${p.recipe} 可能放行不良品。请在产品中设置曝光时间和增益。`,
   CAMERA_OTHER_RECIPE: (p) =>
     `相机 ${p.camera} 正在检测 ${p.used}，但最近的作业指定的是 ${p.ordered}。请更正作业。`,
+  CAMERA_FILLS_DISK: (p) =>
+    `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发，或降低其帧率。`,
   CAMERA_SENDS_OLD_IMAGES: (p) =>
     `相机 ${p.camera} 的最新图像比平时滞后 ${p.seconds} 秒。请检查相机是否在发送旧图像，或其时钟是否被调整。`,
   VIEW_CLAIMED_TWICE:
@@ -187,7 +189,7 @@ export const warnings: typeof en = {
   STATION_CHALLENGE_FAILED: (p) => `${p.recipe} 的点检失败。请查明原因后重新检测点检件。`,
   STATION_CHALLENGE_OVERDUE: (p) => `${p.recipe} 的点检已逾期。请检测点检件。`,
   STATION_NOT_LISTED:
-    '只有一个节点知道此工位的 PLC，其他节点可能在没有请求时判定其图像。请在配置文件中把该工位加入 `arming.stations`。',
+    '此工位的 PLC 得不到 OK：只有一个节点知道该 PLC，其他节点仍会接受该工位的单张图像。请在工厂设置中把该工位加入 `arming.stations`。',
   SETUP_UNKNOWN_TO_NODE: (p) =>
     `节点 ${p.nodes} 连接着此工位的相机，但无法访问数据库，可能不知道已进入调试模式。请勿依赖该相机的输出。`,
   IMAGE_WITHOUT_REQUEST: (p) => `${p.at} 收到一张没有对应请求的图像。请确保相机只在请求之后触发。`,

@@ -61,6 +61,15 @@ export const en = {
   rate: 'Image rate',
   trigger: 'Trigger',
   triggers: byValue({ free: 'Free run', software: 'Software' }),
+  triggerHints: {
+    free: 'Every image counts as a part, even if no part is there.',
+    software: 'The camera sends one image for each request of a PLC or a pedal.',
+  },
+  delay: 'Delay of the images',
+  delayHint:
+    'Film a stopwatch to measure it, and round it up. If it is too small, a request can get an image of the part before.',
+  otherSettingsInFile:
+    'The other settings are in the file cameras.yaml on the camera’s computer, or in the camera.',
   input: (name: string) => `Input ${name}`,
   x: 'Crop: left',
   y: 'Crop: top',

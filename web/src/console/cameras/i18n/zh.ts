@@ -58,6 +58,13 @@ export const zh: typeof en = {
   rate: '采集速率',
   trigger: '触发方式',
   triggers: { free: '连续采集', software: '软件触发' },
+  triggerHints: {
+    free: '每张图像都算作一个零件，即使没有零件也是如此。',
+    software: 'PLC 或脚踏开关每请求一次，相机发送一张图像。',
+  },
+  delay: '图像延迟',
+  delayHint: '请拍摄秒表来测量，并向上取整。如果数值过小，请求可能得到上一个零件的图像。',
+  otherSettingsInFile: '其他设置位于相机所在计算机的 cameras.yaml 文件中，或在相机本身。',
   input: (name) => `输入 ${name}`,
   x: '裁剪：左边距',
   y: '裁剪：上边距',

@@ -177,7 +177,7 @@ export const en = {
     okOutput: 'OK output',
     ngOutput: 'NG output',
     triggerOutput: 'Camera trigger output',
-    triggerHint: 'Leave empty for a software trigger.',
+    triggerHint: 'Leave empty for a software trigger, which webcams and IP cameras have too.',
     partChange: 'Fastest part change, ms',
     pulse: 'OK pulse, ms',
     debounce: 'Debounce, ms',

@@ -157,7 +157,7 @@ export const zh: typeof en = {
     okOutput: 'OK 输出',
     ngOutput: 'NG 输出',
     triggerOutput: '相机触发输出',
-    triggerHint: '使用软件触发时请留空。',
+    triggerHint: '使用软件触发时请留空。USB 相机和 IP 相机也支持软件触发。',
     partChange: '最快换件时间（ms）',
     pulse: 'OK 脉冲（ms）',
     debounce: '去抖时间（ms）',
