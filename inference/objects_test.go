@@ -281,6 +281,8 @@ func TestAModelThatCropsItsInput(t *testing.T) {
 	want("")
 	m.Manifest.Inputs[0].Resize = models.Crop
 	want("middle 50 % of region label")
+	m.Manifest.Inputs[0].CropShare = 0.875
+	want("middle 38 % of region label")
 }
 
 func TestUprightNeedsADetectorThatGivesAngles(t *testing.T) {

@@ -1,6 +1,7 @@
 package inference
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/assay-vision/assay/inspection"
@@ -35,7 +36,8 @@ func seenShare(g inspection.Region, m *models.Manifest) float64 {
 	share := inspected.W() * inspected.H() / float64(in.Width*in.Height)
 	if size := g.Rect().Size(); in.Resize == models.Crop {
 		ratio := float64(size.X*in.Height) / float64(size.Y*in.Width)
-		share *= min(ratio, 1/ratio)
+		side := cmp.Or(in.CropShare, 1)
+		share *= min(ratio, 1/ratio) * side * side
 	}
 	return share
 }

@@ -21,6 +21,7 @@ func specsOf(m models.Manifest) ([]imaging.Spec, error) {
 			Scaled:       in.Decode == models.DecodeScaled,
 			Binned:       in.Decode == models.DecodeBinned,
 			Center:       in.Anchor != models.TopLeft,
+			CropShare:    in.CropShare,
 			Pad:          in.Pad,
 			PadWithMean:  in.PadWithMean,
 			Scale:        in.Scale,

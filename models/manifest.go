@@ -120,6 +120,10 @@ type Input struct {
 	// `Resize` and `CenterCrop`. A frame is refused if cropping would leave less than a sixteenth of it. Values:
 	// `letterbox`, `stretch`, `crop`, `none`. Required.
 	Resize Resize `yaml:"resize"`
+	// With `resize: crop`, the share of the frame's shorter side that the input shows. "Resize to 256, then crop 224" is
+	// 224 / 256 = 0.875, which timm calls `crop_pct`. The resized size is rounded down, so round the share down too.
+	// **The rim is not inspected.** Values: 0.5 to 1. Default: 1.
+	CropShare float64 `yaml:"crop_share"`
 	// The resize filter, which should match the filter used in training. `antialias` is Pillow's BILINEAR, `area`
 	// averages pixels, `linear` is the default of OpenCV and TensorFlow, and `nearest` is the default of Keras's
 	// `load_img`. The last two skip pixels. Do not set this key with `resize: none`.

@@ -224,6 +224,10 @@ func TestParseManifestErrors(t *testing.T) {
 		{"resize", "resize: letterbox", "resize: shrink", "m.yaml:8: inputs[0].resize"},
 		{"crop for a detector", "resize: letterbox", "resize: crop", "m.yaml:8: inputs[0].resize: crop is for task: " +
 			"classify"},
+		{"share without a crop", "resize: letterbox", "resize: letterbox\n    crop_share: 0.9", "m.yaml:9: inputs[0].crop_share: " +
+			"has no effect"},
+		{"share in percent", "resize: letterbox", "resize: crop\n    crop_share: 87.5", "m.yaml:9: inputs[0].crop_share: " +
+			"87.5 is not from 0.5 to 1"},
 		{"anchor of a crop", "resize: letterbox", "resize: crop\n    anchor: center", "m.yaml:9: inputs[0].anchor: " +
 			"has no effect"},
 		{"decode", "resize: letterbox", "resize: letterbox\n    decode: half", `m.yaml:9: inputs[0].decode: "half": want one of full, scaled`},

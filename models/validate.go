@@ -141,6 +141,14 @@ func (d *manifestParser) validateResize(field string, task Task, in *Input) {
 			"crop is for task: classify: other tasks would miss defects outside the centre: use letterbox or stretch",
 		)
 	}
+	switch {
+	case !d.isSet(field + ".crop_share"):
+	case in.Resize != Crop:
+		d.errorf(field+".crop_share", "has no effect without resize: crop: remove it")
+	case !(in.CropShare >= 0.5 && in.CropShare <= 1):
+		d.errorf(field+".crop_share", "%v is not from 0.5 to 1: divide the size of the crop by the size of the "+
+			"resize, as in 224 / 256 = 0.875", in.CropShare)
+	}
 	oneOfOrDefault(d, field+".interpolation", &in.Interpolation, Antialias, Area, Linear, Nearest)
 	oneOfOrDefault(d, field+".anchor", &in.Anchor, Center, TopLeft)
 	if in.Resize == ResizeNone && d.isSet(field+".interpolation") {

@@ -40,6 +40,7 @@ func (m *Model) spec() imaging.Spec {
 			models.Crop:       imaging.Crop,
 			models.ResizeNone: imaging.ResizeNone,
 		}[in.Resize],
+		CropShare: in.CropShare,
 	}
 	for _, source := range in.Sources {
 		s.Sources = append(s.Sources, map[models.Source]imaging.Source{

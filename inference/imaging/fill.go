@@ -130,7 +130,7 @@ func fillGapFromFrame(shifted, frame *Image, origin, shift image.Point) {
 // fit converts p to the size and number of channels that the model's input needs. The returned image may be p, dst or
 // one of w's buffers, depending on the steps needed. The contents of scratch are overwritten.
 func (w *Worker) fit(dst, scratch *Image, spec Spec, p *Image) (*Image, error) {
-	if p.w != spec.Width || p.h != spec.Height {
+	if p.w != spec.Width || p.h != spec.Height || spec.cutsRim() && !p.isInput {
 		if err := w.fitInto(dst, scratch, spec, p); err != nil {
 			return nil, err
 		}

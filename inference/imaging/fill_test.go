@@ -453,3 +453,49 @@ func TestSpecValidate(t *testing.T) {
 		}
 	}
 }
+
+// A crop share of 0.875 must match torchvision's Resize(64) followed by CenterCrop(56), even for a frame of 56 px.
+func TestFillCutsTheRimOnce(t *testing.T) {
+	w := newTestWorker(t)
+	p := newTestImage(t)
+	spec := Spec{
+		Width: 56, Height: 56, Colour: Gray, Sources: []Source{FromFrame}, Resize: Crop, CropShare: 0.875,
+		Scale: 1, Mean: []float64{0}, Std: []float64{1},
+	}
+	dst := cAlloc(spec.SampleBytes())
+	defer cFree(dst)
+	for _, side := range []int{56, 64, 128} {
+		if err := w.Decode(pngImage(encodePNG(t, scene(side, side))), Gray, p); err != nil {
+			t.Fatal(err)
+		}
+		for i := range p.buf {
+			p.buf[i] = byte(2 * (i % side))
+		}
+		place, err := w.Fill(dst, spec, p, nil, Shift{})
+		scale := 64 / float64(side)
+		if err != nil || place.ScaleX != scale || place.OffsetX != -4 || place.OffsetY != -4 {
+			t.Fatalf("%d px: got %+v, %v", side, place, err)
+		}
+		wantRamp := func(what string) {
+			for i, v := range floats(dst) {
+				if want := 2 * ((float64(i%56+4)+0.5)/scale - 0.5); math.Abs(float64(v)-want) > 0.8 {
+					t.Fatalf("%s of %d px, column %d: got %v, want %v", what, side, i%56, v, want)
+				}
+			}
+		}
+		wantRamp("a frame")
+		p.SetInput(w.LastInput(spec, image.Rect(0, 0, side, side), place))
+		if _, err := w.Fill(dst, spec, p, nil, Shift{}); err != nil {
+			t.Fatal(err)
+		}
+		wantRamp("the stored input")
+	}
+	for share, want := range map[float64]int{0.875: 256, 0.95: 235, 0.9: 248, 0.9655: 232, 1: 224} {
+		if _, got := (Spec{Width: 224, Height: 224, Resize: Crop, CropShare: share}).resizedSize(
+			640,
+			480,
+		); got != want {
+			t.Errorf("share %v: got a shorter side of %d px, want %d as in timm", share, got, want)
+		}
+	}
+}

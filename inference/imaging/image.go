@@ -23,6 +23,8 @@ type Image struct {
 	rgb     bool // true if the channel order is RGB instead of BGR
 
 	padded bool // padded is true if the source JPEG had surplus bytes before its markers.
+	// isInput is true if the pixels are already resized and cropped for a model. See SetInput.
+	isInput bool
 
 	// frameW and frameH are the size of the original frame. They are larger than w and h if the decoder scaled the
 	// frame down. For a binned crop, they are the size of the area that was cut out.
@@ -63,6 +65,7 @@ func (p *Image) Clear() {
 	p.frameH = 0
 	p.rgb = false
 	p.padded = false
+	p.isInput = false
 }
 
 // Close frees the pixels. It may be called twice.

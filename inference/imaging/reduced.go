@@ -34,6 +34,7 @@ func (p *Image) Window(r image.Rectangle) reduced.Patch {
 func (p *Image) SetInput(patch reduced.Patch) {
 	p.borrow(patch.Pixels, patch.Width, patch.Height, patch.Channels)
 	p.rgb = patch.RGB
+	p.isInput = true
 	p.frameW = patch.Placement.Width
 	p.frameH = patch.Placement.Height
 }

@@ -92,8 +92,10 @@ type Spec struct {
 	Scaled bool
 	Binned bool // Binned allows a located part to be cut out at a reduced size. See Spec.Binning.
 	Resize Resize
-	Filter Filter
-	Center bool // Center puts a letterboxed image in the middle of the input instead of at the top left.
+	// CropShare is the share of the image's shorter side that the input shows if Resize is Crop. 0 means 1.
+	CropShare float64
+	Filter    Filter
+	Center    bool // Center puts a letterboxed image in the middle of the input instead of at the top left.
 	// Pad is the pixel value (0..255) that fills the border of a letterboxed image. It is rounded to an integer.
 	Pad float64
 	// PadWithMean overrides Pad. The border of a letterboxed image then gets the mean colour, which is 0 after
@@ -160,6 +162,9 @@ func (s Spec) ResizeKey() string {
 		s.Width, s.Height, s.Colour.Components(), s.Resize, s.Filter, s.Scaled)
 	if s.Resize == Letterbox {
 		key += fmt.Sprintf(" centre %t pad %g", s.Center, s.Pad)
+	}
+	if s.cutsRim() {
+		key += fmt.Sprintf(" share %g", s.CropShare)
 	}
 	if s.Binned {
 		key += " binned"
@@ -256,17 +261,27 @@ func scaleFor(specs []Spec, w, h int) int {
 	return 1
 }
 
+// cutsRim reports whether the input leaves out a rim on all four sides of the image.
+func (s Spec) cutsRim() bool { return s.Resize == Crop && s.CropShare > 0 && s.CropShare < 1 }
+
 // resizedSize returns an image's size after resizing, before padding or cropping.
 func (s Spec) resizedSize(w, h int) (int, int) {
 	switch s.Resize {
 	case Letterbox:
 	case Crop:
+		width, height := s.Width, s.Height
+		if s.cutsRim() {
+			// Round down, as timm does. The epsilon keeps a quotient such as 255.9999999 from losing a pixel.
+			const epsilon = 1e-6
+			width = int(float64(width)/s.CropShare + epsilon)
+			height = int(float64(height)/s.CropShare + epsilon)
+		}
 		// Use integer arithmetic to match torchvision's Resize. A floating-point ratio could make the result one pixel
 		// too small.
-		if s.Width*h > s.Height*w {
-			return s.Width, s.Width * h / w
+		if width*h > height*w {
+			return width, width * h / w
 		}
-		return s.Height * w / h, s.Height
+		return height * w / h, height
 	default:
 		return s.Width, s.Height
 	}

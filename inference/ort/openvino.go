@@ -102,12 +102,22 @@ func appendOpenVINO(o *onnx.SessionOptions, deviceType string, options map[strin
 		o.AppendExecutionProviderOpenVINO(options))
 }
 
-// checkForOpenVINO returns an error for a graph that OpenVINO is known to compute incorrectly. The model's self-test
-// may not catch this, because only very fine defects are affected. See findings/openvino-fine-scratch.sh.
+// checkForOpenVINO returns an error for a graph that OpenVINO 2026.5 is known to compute incorrectly. The model's golden
+// set may not catch this, because only some defects are affected: very fine ones (see
+// findings/openvino-fine-scratch.sh), those at the image's edge, or those beside a better box.
 func checkForOpenVINO(graph models.GraphInfo) error {
-	if graph.File.Antialiases() {
+	switch {
+	case graph.File.Antialiases():
 		return errors.New("OpenVINO ignores antialias in Resize, which loses fine defects: " +
 			"resize in the manifest instead of the graph, or use another provider")
+	case graph.File.HasPaddedInt8Pool():
+		return errors.New(
+			"OpenVINO computes the border of a padded 8-bit AveragePool wrongly, which loses defects at " +
+				"the edge: leave that node and the one before it out of the quantisation, or use another provider",
+		)
+	case graph.File.MaySuppressAtZeroOverlap():
+		return errors.New("OpenVINO keeps only one box in a NonMaxSuppression whose iou_threshold is 0, which loses " +
+			"defects: export the model with a constant threshold above 0, such as 0.01, or use another provider")
 	}
 	return nil
 }

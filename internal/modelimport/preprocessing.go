@@ -96,7 +96,8 @@ func unknownPreprocessing() preprocessing {
 	return preprocessing{
 		color: unknown("color", "rgb or bgr, as in training"),
 		resize: unknown("resize",
-			"stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training"),
+			"stretch, letterbox (with pad and anchor), "+
+				"crop (for a classifier, with crop_share: 0.875 for a resize to 256 and a crop of 224) or none, as in training"),
 		interpolation: assumed("interpolation", string(models.Antialias),
 			"as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check"),
 		scale: unknown("scale", "1 for values of 0..255, "+byteScale+" (1/255) for 0..1"),

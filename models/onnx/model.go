@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Model is a parsed ONNX file, without its weights.
@@ -31,6 +30,11 @@ type Model struct {
 
 	nodes     map[string]*node     // the main graph's nodes, by output name
 	constants map[string][]float64 // the main graph's small initialisers
+
+	suppressions []*node // the NonMaxSuppression nodes of all graphs
+	// nestedConstants has the constants with one element in the graphs inside the main graph, by name. A name has
+	// several values if several of those graphs use the name.
+	nestedConstants map[string][]float64
 }
 
 // Tensor is an input or output of the main graph.
@@ -57,33 +61,6 @@ func (o Operator) String() string {
 // Uses reports whether any graph of the file has a standard operator of that name.
 func (m *Model) Uses(op string) bool {
 	return slices.Contains(m.Operators, Operator{Name: op})
-}
-
-// Antialiases reports whether the main graph has a Resize with antialiasing.
-func (m *Model) Antialiases() bool {
-	for _, n := range m.nodes {
-		if n.op == "Resize" && firstOr(n.numbers["antialias"], 0) != 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// HasInt8CeilPool reports whether the main graph has an 8-bit AveragePool with both ceil_mode and count_include_pad.
-// ONNX Runtime computes too small an average where such a window overhangs the input; see
-// findings/onnxruntime-int8-average-pool.sh.
-func (m *Model) HasInt8CeilPool() bool {
-	for _, n := range m.nodes {
-		if firstOr(n.numbers["ceil_mode"], 0) == 0 || firstOr(n.numbers["count_include_pad"], 0) == 0 {
-			continue
-		}
-		source := m.nodes[n.input(0)]
-		isDequantized := source != nil && strings.TrimPrefix(source.op, "com.microsoft.") == "DequantizeLinear"
-		if n.op == "com.microsoft.QLinearAveragePool" || n.op == "AveragePool" && isDequantized {
-			return true
-		}
-	}
-	return false
 }
 
 func sortedOperators(set map[Operator]bool) []Operator {

@@ -1,6 +1,7 @@
 package onnx
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -17,6 +18,8 @@ type node struct {
 	outputs []string
 	numbers map[string][]float64 // small numeric attributes, by name
 	mode    string               // the "mode" attribute
+	// padsAutomatically is true if the attribute auto_pad is SAME_UPPER or SAME_LOWER.
+	padsAutomatically bool
 }
 
 // input returns the name of the node's input i, or "" if that input is omitted.
@@ -27,15 +30,14 @@ func (n *node) input(i int) string {
 	return n.inputs[i]
 }
 
-// keptAttributes lists the attributes, other than "mode", that this package uses.
+// keptAttributes lists the attributes, other than "mode" and "auto_pad", that this package uses.
 var keptAttributes = []string{
 	"value", "value_float", "value_floats", "value_int", "value_ints",
 	"axes", "perm", "starts", "ends", "start", "end", "to", "antialias", "keep_aspect_ratio_policy",
-	"ceil_mode", "count_include_pad",
+	"ceil_mode", "count_include_pad", "pads",
 }
 
-// readAttribute parses an AttributeProto, and stores the value in n if the attribute is "mode" or is listed in
-// keptAttributes.
+// readAttribute parses an AttributeProto, and stores the value in n if this package uses the attribute.
 func (n *node) readAttribute(b []byte) error {
 	var name, text []byte
 	var values []float64
@@ -57,6 +59,8 @@ func (n *node) readAttribute(b []byte) error {
 	switch key := string(name[:min(len(name), 32)]); {
 	case key == "mode":
 		n.mode = string(text[:min(len(text), 32)])
+	case key == "auto_pad":
+		n.padsAutomatically = bytes.HasPrefix(text, []byte("SAME"))
 	case !slices.Contains(keptAttributes, key) || len(values) > maxConstant || string(text) == "stretch":
 	case n.numbers == nil:
 		n.numbers = map[string][]float64{key: values}

@@ -25,6 +25,8 @@ func Read(data []byte) (*Model, error) {
 			Metadata:  map[string]string{},
 			nodes:     map[string]*node{},
 			constants: map[string][]float64{},
+
+			nestedConstants: map[string][]float64{},
 		},
 		operators: map[Operator]bool{},
 		functions: map[Operator]bool{},
@@ -218,13 +220,13 @@ func (r *reader) node(b []byte, depth int) error {
 	err := forEachField(b, func(f field) (err error) {
 		switch f.number {
 		case nodeInputField:
-			n.inputs, err = r.appendName(n.inputs, f.body, depth)
+			n.inputs, err = r.appendName(n.inputs, f.body)
 		case nodeOutputField:
-			n.outputs, err = r.appendName(n.outputs, f.body, depth)
+			n.outputs, err = r.appendName(n.outputs, f.body)
 		case nodeOpTypeField:
 			o.Name, err = r.intern(f.body)
 		case nodeAttributeField:
-			if err = r.attribute(f.body, depth); err == nil && depth == 0 {
+			if err = r.attribute(f.body, depth); err == nil {
 				err = n.readAttribute(f.body)
 			}
 		case nodeDomainField:
@@ -236,20 +238,31 @@ func (r *reader) node(b []byte, depth int) error {
 		return err
 	}
 	r.operators[o] = true
-	n.op = o.String()
+	if n.op = o.String(); n.op == "NonMaxSuppression" {
+		r.m.suppressions = append(r.m.suppressions, n)
+	}
 	for _, name := range n.outputs {
-		if name != "" { // an empty name marks an omitted optional output
+		switch {
+		case name == "": // an empty name marks an omitted optional output
+		case depth == 0:
 			r.m.nodes[name] = n
+		case n.op == "Constant":
+			for _, values := range n.numbers {
+				r.noteNestedConstant(name, values)
+			}
 		}
 	}
 	return r.countItem()
 }
 
-// appendName appends the name of a node's input or output. Names are recorded only for the main graph.
-func (r *reader) appendName(names []string, b []byte, depth int) ([]string, error) {
-	if depth > 0 {
-		return nil, nil
+func (r *reader) noteNestedConstant(name string, values []float64) {
+	if len(values) == 1 {
+		r.m.nestedConstants[name] = append(r.m.nestedConstants[name], values[0])
 	}
+}
+
+// appendName appends the name of a node's input or output.
+func (r *reader) appendName(names []string, b []byte) ([]string, error) {
 	name, err := r.intern(b)
 	if err != nil {
 		return nil, err
@@ -317,6 +330,8 @@ func (r *reader) tensor(b []byte, weight bool) error {
 		if values := smallTensor(b); values != nil {
 			r.m.constants[name] = values
 		}
+	} else if name != "" {
+		r.noteNestedConstant(name, smallTensor(b))
 	}
 	return r.countItem()
 }

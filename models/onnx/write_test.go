@@ -55,6 +55,7 @@ func TestExtendAddsToAGraph(t *testing.T) {
 	}
 	got.nodes = nil
 	got.constants = nil
+	got.nestedConstants = nil
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(Model{})); diff != "" {
 		t.Errorf("the file says (-want +got):\n%s", diff)
 	}
