@@ -14,4 +14,8 @@ type ExportSummary struct {
 	// LeftOut counts the reviewed results that were skipped as unusable for training, keyed by reason. It is used only
 	// when exporting labels.
 	LeftOut map[string]int64
+	// ThinBoxes counts the exported boxes that Ultralytics would drop during training, and Warning says so in words. They
+	// are used only when exporting labels.
+	ThinBoxes int64
+	Warning   string
 }

@@ -106,9 +106,10 @@ func exportFile(ctx context.Context, a *cli.App, req *assayv1.ExportRequest, nam
 	}
 	if a.JSON {
 		return a.PrintJSON(map[string]any{
-			"file":     name,
-			"rows":     sum.GetRows(),
-			"left_out": sum.GetLeftOut(),
+			"thin_boxes": sum.GetThinBoxes(),
+			"file":       name,
+			"rows":       sum.GetRows(),
+			"left_out":   sum.GetLeftOut(),
 		})
 	}
 	fmt.Fprintf(a.Out, "Wrote %d %s to %s.\n",
@@ -144,6 +145,9 @@ func download(
 		case err != nil:
 			return nil, fmt.Errorf("export: %s", status.Convert(err).Message())
 		case m.GetSummary() != nil:
+			if warning := m.GetSummary().GetWarning(); warning != "" {
+				fmt.Fprintf(os.Stderr, "Warning: %s.\n", cli.Sanitize(warning))
+			}
 			return m.GetSummary(), nil
 		}
 		if _, err := w.Write(m.GetChunk()); err != nil {

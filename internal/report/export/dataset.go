@@ -52,6 +52,24 @@ func (s *dataset) classes() []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
+// During training, Ultralytics 8.4 silently drops a box that is at most thinBoxWidth px wide at its input, or that is at
+// least thinBoxAspect times as long as wide. By default it scales an image's longer side to trainingSize px.
+const trainingSize, thinBoxWidth, thinBoxAspect = 640, 2, 100
+
+// countThinBoxes counts the boxes that Ultralytics would drop. Its augmentation also shrinks images, which can drop more.
+func (s *dataset) countThinBoxes() (count int64) {
+	for _, ex := range s.examples {
+		longerSide := float64(max(ex.width, ex.height))
+		for _, l := range ex.labels {
+			width, length := min(l.box.W(), l.box.H()), max(l.box.W(), l.box.H())
+			if width*trainingSize <= thinBoxWidth*longerSide || length >= thinBoxAspect*width {
+				count++
+			}
+		}
+	}
+	return count
+}
+
 type cocoImage struct {
 	ID        int    `json:"id"`
 	File      string `json:"file_name"`

@@ -111,8 +111,21 @@ func (e *Exporter) writeLabels(
 		return sum, err
 	}
 	sum.Rows = int64(len(set.examples))
-	err := cmp.Or(annotate(), set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut}))
-	if err != nil {
+	summary := map[string]any{"images": sum.Rows, "left_out": sum.LeftOut}
+	if sum.ThinBoxes = set.countThinBoxes(); sum.ThinBoxes > 0 {
+		sum.Warning = fmt.Sprintf(
+			"%d of the boxes are at most %d px wide at an input of %d px, or at least %d times as "+
+				"long as wide. Ultralytics drops such labels, and so learns those defects as good: widen the boxes, or "+
+				"train at a larger size or on tiles",
+			sum.ThinBoxes,
+			thinBoxWidth,
+			trainingSize,
+			thinBoxAspect,
+		)
+		summary["thin_boxes"] = sum.ThinBoxes
+		summary["warning"] = sum.Warning
+	}
+	if err := cmp.Or(annotate(), set.addJSON("summary.json", summary)); err != nil {
 		return sum, err
 	}
 	return sum, set.zip.Close()

@@ -142,3 +142,22 @@ func TestExportsNameToolRegionPoseAndCode(t *testing.T) {
 		}
 	}
 }
+
+func TestThinBoxesAreCountedAtTheTrainingSize(t *testing.T) {
+	for _, c := range []struct {
+		imageSide     int
+		width, length float64
+		want          int64
+	}{
+		{640, 2, 50, 1}, {640, 2.1, 50, 0}, {2560, 8, 50, 1}, {2560, 9, 50, 0}, {640, 5, 500, 1}, {640, 5, 499, 0},
+	} {
+		boxes := []label{
+			{box: inspection.Box{X2: c.width, Y2: c.length}},
+			{box: inspection.Box{X2: c.length, Y2: c.width}},
+		}
+		set := dataset{examples: []example{{width: c.imageSide, height: 600, labels: boxes}}}
+		if got := set.countThinBoxes(); got != 2*c.want {
+			t.Errorf("%+v: got %d of 2 boxes", c, got)
+		}
+	}
+}

@@ -112,7 +112,12 @@ func (s *ExportService) Export(
 	if err != nil {
 		return s.Errors.Status(ctx, "Export", err)
 	}
-	summary := &assayv1.ExportSummary{Rows: sum.Rows, LeftOut: sum.LeftOut}
+	summary := &assayv1.ExportSummary{
+		Rows:      sum.Rows,
+		LeftOut:   sum.LeftOut,
+		ThinBoxes: sum.ThinBoxes,
+		Warning:   sum.Warning,
+	}
 	return stream.Send(&assayv1.ExportResponse{Message: &assayv1.ExportResponse_Summary{Summary: summary}})
 }
 
