@@ -237,3 +237,20 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+// Exporters put the suppression into a branch, which runs only if there are any boxes.
+func TestASuppressionInsideABranchIsChecked(t *testing.T) {
+	for raw, isZero := range map[string]bool{"\x00\x00\x00\x00": true, "\x00\x00\x00\x3f": false} {
+		tensor := append(num(2, 1), text(9, raw)...)
+		suppression := body(1, text(1, "boxes"), text(1, "scores"), text(1, ""), text(1, "iou"), text(4, "NonMaxSuppression"))
+		for name, threshold := range map[string][]byte{
+			"a Constant":     nodeOf("Constant", "", "", "iou", append(text(1, "value"), body(5, tensor)...)),
+			"an initialiser": body(5, text(8, "iou"), tensor),
+		} {
+			m, err := Read(append(body(7, nodeOf("If", "", "any", "kept", body(6, threshold, suppression))), opset...))
+			if err != nil || m.MaySuppressAtZeroOverlap() != isZero {
+				t.Errorf("%s of % x: got the error %v, or not %v", name, raw, err, isZero)
+			}
+		}
+	}
+}

@@ -138,6 +138,8 @@ func TestWrappingSaysWhatBytesLookLike(t *testing.T) {
 		{asLatin1(files[PNG]), "read as text"},
 		{string([]rune(string(files[JPEG]))), "read as text"},
 		{string([]rune(string(files[PNG]))), "read as text"},
+		{asLatin1(files[TIFF]), "read as text"},
+		{"????\x00\x10JFIF", "read as text"},
 		{"\xff\xfe/\x009\x00j\x00", "UTF-16"},
 		{"--cut\r\nContent-Type: image/png\r\n\r\n" + string(files[PNG]), "headers of a form"},
 		{"PK\x03\x04" + string(files[JPEG]), "ZIP"},

@@ -34,10 +34,6 @@ var texts = []struct {
 	start       *regexp.Regexp
 	description string
 }{
-	{
-		regexp.MustCompile(`(?s)^\x{feff}?(.PNG\r?\n|.{4}\x00.(JFIF|Exif)|ÿØÿ|\x{fffd}{3})`),
-		"an image file that was read as text",
-	},
 	{regexp.MustCompile(`^\s*"?data:`), "a data URL"},
 	{regexp.MustCompile(`^\x{feff}?\s*[\[{"]`), "JSON"},
 	{regexp.MustCompile(`^\x{feff}?\s*<`), "XML or HTML"},
@@ -51,7 +47,7 @@ var texts = []struct {
 // wrappingHead is how many of a file's first bytes Wrapping examines closely.
 const wrappingHead = 2048
 
-// Wrapping says what bytes of the kind Unknown look like, for example "text in base64" or "a ZIP archive". It returns
+// Wrapping says what bytes that cannot be decoded look like, for example "text in base64" or "a ZIP archive". It returns
 // "" if the bytes look like nothing in particular, as those of an image with a damaged header do.
 func Wrapping(data []byte) string {
 	if container := match(containers, data); container != Unknown {
@@ -62,9 +58,8 @@ func Wrapping(data []byte) string {
 		return "a tar archive"
 	}
 	head := data[:min(len(data), wrappingHead)]
-	// An image file that was read as text keeps its control characters, so only the first pattern may match those.
-	if utf8.Valid(data) && texts[0].start.Match(head) {
-		return texts[0].description
+	if isRecoded(data) {
+		return "an image file that was read as text"
 	}
 	if IsText(data) {
 		for _, text := range texts {
@@ -80,6 +75,17 @@ func Wrapping(data []byte) string {
 		}
 	}
 	return ""
+}
+
+// recodedAsASCII matches the start of a PNG or JPEG file in which a question mark has replaced each byte above 127.
+var recodedAsASCII = regexp.MustCompile(`^(\?PNG\r?\n|\?{3})`)
+
+// isRecoded reports whether data is a binary file that a program has decoded as text and encoded again. Such data has
+// control characters and many characters beyond ASCII, and yet is valid UTF-8.
+func isRecoded(data []byte) bool {
+	const minExtraBytes = 16
+	return utf8.Valid(data) && !IsText(data) &&
+		(len(data)-utf8.RuneCount(data) >= minExtraBytes || recodedAsASCII.Match(data))
 }
 
 // IsText reports whether data is UTF-8 text, with no control characters other than white space.

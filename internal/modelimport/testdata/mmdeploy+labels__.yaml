@@ -11,7 +11,7 @@ inputs:
     width: 64 # known: from the graph's input
     height: 64 # known: from the graph's input
     color: UNKNOWN # UNKNOWN: rgb or bgr, as data_preprocessor of the training configuration says; Faster R-CNN and RetinaNet: rgb, scale 1, mean [123.675, 116.28, 103.53], std [58.395, 57.12, 57.375]; RTMDet: bgr and these reversed
-    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training
+    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier, with crop_share: 0.875 for a resize to 256 and a crop of 224) or none, as in training
     interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for MMDeploy, check
     scale: UNKNOWN # UNKNOWN: 1 for values of 0..255, 0.00392156862745098 (1/255) for 0..1
     mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255

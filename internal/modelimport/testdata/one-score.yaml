@@ -12,7 +12,7 @@ inputs:
     width: 64 # known: from the graph's input
     height: 64 # known: from the graph's input
     color: UNKNOWN # UNKNOWN: rgb or bgr, as in training for classifier, rgb for anomaly
-    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training for classifier, stretch for anomaly
+    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier, with crop_share: 0.875 for a resize to 256 and a crop of 224) or none, as in training for classifier, stretch for anomaly
     interpolation: antialias # assumed: as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check
     scale: UNKNOWN # UNKNOWN: 1 for values of 0..255, 0.00392156862745098 (1/255) for 0..1 for classifier, 0.00392156862745098 for anomaly
     mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255 for classifier; remove it for anomaly

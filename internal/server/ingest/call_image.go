@@ -46,6 +46,9 @@ func (s *InspectionService) readImage(owner budgetOwner, file *inspection.Buffer
 		converted, err := s.convert(owner, file)
 		switch {
 		case errors.Is(err, formats.ErrDamaged), formats.KindOf(data) == formats.Unknown:
+			if wrapping := formats.Wrapping(data); wrapping != "" {
+				return callImage{}, fmt.Errorf("%w: it looks like %s: %s", apierror.ErrUnsupportedMedia, wrapping, sendAnImage)
+			}
 			asSent.damage = err
 		case err != nil:
 			return callImage{}, err
@@ -57,7 +60,7 @@ func (s *InspectionService) readImage(owner budgetOwner, file *inspection.Buffer
 	return asSent, nil
 }
 
-// checkIsOneImage refuses the files that show a mistake in the calling program rather than a fault of the camera.
+// checkIsOneImage refuses a file that is empty or has several images.
 func checkIsOneImage(data []byte) error {
 	switch {
 	case len(data) == 0:
@@ -65,11 +68,6 @@ func checkIsOneImage(data []byte) error {
 	case formats.HasSecondImage(data):
 		return fmt.Errorf("%w: the file contains a second image, which would not be inspected: "+
 			"make one call for each image", apierror.ErrUnsupportedMedia)
-	case formats.KindOf(data) != formats.Unknown:
-		return nil
-	}
-	if wrapping := formats.Wrapping(data); wrapping != "" {
-		return fmt.Errorf("%w: it looks like %s: %s", apierror.ErrUnsupportedMedia, wrapping, sendAnImage)
 	}
 	return nil
 }
