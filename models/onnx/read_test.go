@@ -242,7 +242,14 @@ func FuzzRead(f *testing.F) {
 func TestASuppressionInsideABranchIsChecked(t *testing.T) {
 	for raw, isZero := range map[string]bool{"\x00\x00\x00\x00": true, "\x00\x00\x00\x3f": false} {
 		tensor := append(num(2, 1), text(9, raw)...)
-		suppression := body(1, text(1, "boxes"), text(1, "scores"), text(1, ""), text(1, "iou"), text(4, "NonMaxSuppression"))
+		suppression := body(
+			1,
+			text(1, "boxes"),
+			text(1, "scores"),
+			text(1, ""),
+			text(1, "iou"),
+			text(4, "NonMaxSuppression"),
+		)
 		for name, threshold := range map[string][]byte{
 			"a Constant":     nodeOf("Constant", "", "", "iou", append(text(1, "value"), body(5, tensor)...)),
 			"an initialiser": body(5, text(8, "iou"), tensor),

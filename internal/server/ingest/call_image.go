@@ -47,7 +47,12 @@ func (s *InspectionService) readImage(owner budgetOwner, file *inspection.Buffer
 		switch {
 		case errors.Is(err, formats.ErrDamaged), formats.KindOf(data) == formats.Unknown:
 			if wrapping := formats.Wrapping(data); wrapping != "" {
-				return callImage{}, fmt.Errorf("%w: it looks like %s: %s", apierror.ErrUnsupportedMedia, wrapping, sendAnImage)
+				return callImage{}, fmt.Errorf(
+					"%w: it looks like %s: %s",
+					apierror.ErrUnsupportedMedia,
+					wrapping,
+					sendAnImage,
+				)
 			}
 			asSent.damage = err
 		case err != nil:
