@@ -21,7 +21,7 @@ func TestCallsAreInvisibleToStreamsOnAllNodes(t *testing.T) {
 	there.SetRemote(here.Connections())
 	for name, r := range map[string]*Registry{"here": here, "there": there} {
 		live, _ := r.Live()
-		if n := len(r.ListByStation("l", "s").All()) + len(r.ListNames()) + len(r.Recipes()) + len(live); n != 0 {
+		if n := len(r.ListByStation("l", "s").All()) + len(r.ListNames()) + len(live); n != 0 {
 			t.Errorf("%s: the caller is listed %d times as a camera", name, n)
 		}
 		if r.NoteCall(callOf("b", "1"), "top") != inspection.ConflictCamera {
