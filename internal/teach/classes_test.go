@@ -23,7 +23,8 @@ func TestBadPartIsNoExampleOfAPassingClass(t *testing.T) {
 			Classes: []inspection.ClassLabel{{Region: inspection.WholeImage, Number: number}},
 		}
 	}
-	chosen, notes := classifier{}.chooseImages(r, Request{choice: choice{judgedBad: map[string]bool{"scrapped": true, "hole": true}}}, []inspection.TestItem{
+	req := Request{choice: choice{judgedBad: map[string]bool{"scrapped": true, "hole": true}}}
+	chosen, notes := classifier{}.chooseImages(r, req, []inspection.TestItem{
 		item("screw", inspection.TestGood, 1),
 		item("hole", inspection.TestDefect, 2),
 		item("scratched", inspection.TestDefect, 1),

@@ -19,8 +19,9 @@ const (
 	// AssumeGoodIfAlone takes one folder alone, or a list of files, as good. It is meant for a new product, which
 	// cannot be taught without good parts.
 	AssumeGoodIfAlone
-	// AssumeGood and AssumeBad apply to each of the paths, because a person has dropped them on a zone with that label.
+	// AssumeGood applies to each of the paths, because a person has dropped them on the page's field for good parts.
 	AssumeGood
+	// AssumeBad is the same for the field for bad parts.
 	AssumeBad
 )
 
@@ -155,13 +156,9 @@ func (r *reader) hasGoodFolder(dir string) bool {
 	return slices.ContainsFunc(r.entriesOf(dir).Folders, isGoodName)
 }
 
-// find reads the folders of an image from the top down. It begins one folder above the argument, so that defect/crack
-// and good/monday have a label.
-func (l *labeller) find(im *Image) (f finding) {
-	if stated := l.flags[im.Path]; stated != unknown {
-		return finding{truth: stated, folder: filepath.Dir(im.Path), isFlag: true}
-	}
-	root := im.arg.dir()
+// topFolder returns the highest folder that can label the images of the argument `root`. A parent with a known name
+// counts, so that defect/crack and good/monday have a label.
+func (l *labeller) topFolder(root string) string {
 	top := root
 	for dir := range l.flags { // An image belongs to the first argument, but a later one may lie above that.
 		if isWithin(top, dir) {
@@ -169,12 +166,20 @@ func (l *labeller) find(im *Image) (f finding) {
 		}
 	}
 	if parent := filepath.Dir(top); isGoodName(filepath.Base(parent)) || isBadName(filepath.Base(parent)) {
-		top = parent
+		return parent
 	}
-	folders := foldersDown(top, filepath.Dir(im.Path))
+	return top
+}
+
+// find reads the folders of an image from the top down.
+func (l *labeller) find(im *Image) (f finding) {
+	if stated := l.flags[im.Path]; stated != unknown {
+		return finding{truth: stated, folder: filepath.Dir(im.Path), isFlag: true}
+	}
+	root := im.arg.dir()
+	folders := foldersDown(l.topFolder(root), filepath.Dir(im.Path))
 	for i, dir := range folders {
 		name := filepath.Base(dir)
-		isBelow := dir != root && isWithin(dir, root)
 		// A folder with its own splits or its own folder of images is a data set, and not a class.
 		isDataSet := im.Annotation != "" && i+1 < len(folders) && isStructural(filepath.Base(folders[i+1]))
 		switch {
@@ -194,7 +199,7 @@ func (l *labeller) find(im *Image) (f finding) {
 		case f.truth == bad:
 			f.class = cmp.Or(f.class, name)
 		default:
-			f.isNested = f.isNested || isBelow
+			f.isNested = f.isNested || !isWithin(root, dir)
 		}
 	}
 	return f

@@ -46,6 +46,10 @@ func (r *reader) readMasks() error {
 			r.skip(mask, files.IsAMask)
 		}
 	}
+	return r.addMasks(masksOf)
+}
+
+func (r *reader) addMasks(masksOf map[*Image][]string) error {
 	for _, im := range r.images {
 		if len(masksOf[im]) == 0 {
 			continue

@@ -58,7 +58,12 @@ func TestBothGraphsScoreAStainAsTeachingDoes(t *testing.T) {
 	stain := image.Rect(64, 16, 96, 48)
 	bad := DefectImage{Image: asPNG(t, "", stained(50, stain)).Image}
 	for _, grade := range []graph.Grade{graph.Standard, graph.Fine} {
-		req := Request{Options: Options{Grade: grade}, Good: good, Defects: []DefectImage{bad}, Backbone: graphtest.Backbone(t)}
+		req := Request{
+			Options:  Options{Grade: grade},
+			Good:     good,
+			Defects:  []DefectImage{bad},
+			Backbone: graphtest.Backbone(t),
+		}
 		req.Colour = models.ColourIgnored
 		req.DryRun = true
 		without := must(trainSmall(t.Context(), req)).Defects[0].Score
@@ -119,7 +124,9 @@ func TestGreyImagesGiveAModelWithoutColour(t *testing.T) {
 	}
 	good := readable([]GoodImage{surface(t, 0, ""), surface(t, 1, ""), surface(t, 2, "")})
 	before := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true}, Good: good}))
-	m := must(trainSmall(t.Context(), Request{Options: Options{DryRun: true, Colour: models.ColourCompared}, Good: good}))
+	m := must(
+		trainSmall(t.Context(), Request{Options: Options{DryRun: true, Colour: models.ColourCompared}, Good: good}),
+	)
 	if m.Colour != "" || !bytes.Equal(m.Graph, before.Graph) {
 		t.Errorf("grey images give another graph, or the colour %q", m.Colour)
 	}

@@ -146,7 +146,10 @@ func TestDamagedBackboneIsRefused(t *testing.T) {
 	flipped := slices.Clone(file)
 	flipped[bytes.LastIndex(file, []byte("fc1.weight"))+100] ^= 1
 	for name, backbone := range map[string][]byte{"none": nil, "cut": file[:len(file)/2], "one bit": flipped} {
-		_, err := trainSmall(t.Context(), Request{Options: Options{Grade: graph.Fine}, Backbone: backbone, Good: readable(nil)})
+		_, err := trainSmall(
+			t.Context(),
+			Request{Options: Options{Grade: graph.Fine}, Backbone: backbone, Good: readable(nil)},
+		)
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "make fine") {
 			t.Errorf("%s: %v, want ErrInvalid with the remedy", name, err)
 		}

@@ -194,7 +194,12 @@ func TestBothGraphsGiveTheSameScores(t *testing.T) {
 	for i := range 12 {
 		good = append(good, GoodImage{Image: asRaw(blotches(i, 4))})
 	}
-	m := must(trainSmall(t.Context(), Request{Options: Options{Ignore: []inspection.Box{{X2: 32, Y2: 32}}}, Good: readable(good)}))
+	m := must(
+		trainSmall(
+			t.Context(),
+			Request{Options: Options{Ignore: []inspection.Box{{X2: 32, Y2: 32}}}, Good: readable(good)},
+		),
+	)
 	var images []inspection.Image
 	for i, side := range []int{4, 4, 4, 1, 8, 32} {
 		images = append(images, asRaw(blotches(50+i, side)))
