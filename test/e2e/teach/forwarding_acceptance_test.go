@@ -41,7 +41,7 @@ budget: 2s
 				files := photographs(t, c.product+"/train/good", 12)
 				for i, file := range files {
 					var lossless bytes.Buffer // A JPEG would be decoded at a smaller scale than the raw frames.
-					check(png.Encode(&lossless, must(jpeg.Decode(bytes.NewReader(file)))))
+					check(png.Encode(&lossless, withBelt(must(jpeg.Decode(bytes.NewReader(file))), image.Rectangle{})))
 					testutil.WriteFile(t, filepath.Join(dir, "good", fmt.Sprint(i, ".png")), lossless.Bytes())
 				}
 				args := []string{"--name=cover", "--align=" + c.align}

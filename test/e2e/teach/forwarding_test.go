@@ -2,6 +2,7 @@ package teach_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"image"
 	"image/draw"
@@ -88,11 +89,12 @@ func (p *slowPC) compare(name string, im inspection.Image) (a *inspection.Answer
 	for _, j := range []*inspection.Judgement{&got, &want} {
 		j.Node = ""
 		j.SpotCheck = false // The recording node draws this at random.
+		j.SpotCheckChance = 0
 		j.At = time.Time{}
 		j.Timings = inspection.Timings{}
 	}
 	if !reflect.DeepEqual(got, want) {
-		p.t.Errorf("%s: through the PC, got\n%+v, want\n%+v", name, got, want)
+		p.t.Errorf("%s: through the PC, got\n%s, want\n%s", name, must(json.Marshal(got)), must(json.Marshal(want)))
 	}
 	return a, isReduced
 }
