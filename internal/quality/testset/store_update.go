@@ -46,11 +46,6 @@ func (u Update) validate(items int) error {
 	case len(u.Objects) > 0 && items != 1, len(u.Objects) > maxLabels:
 		return fmt.Errorf("%w: objects have their own places in each image: name one item, and at most %d objects",
 			inspection.ErrInvalid, maxLabels)
-	case u.PartLabels != nil && (items != 1 || u.ClearPartLabels):
-		return fmt.Errorf(
-			"%w: parts have their own places in each image: name one item, and do not also clear its parts",
-			inspection.ErrInvalid,
-		)
 	case items == 0 || items > maxUpdatedItems:
 		return fmt.Errorf("%w: %d items are named: give 1 to %d", inspection.ErrInvalid, items, maxUpdatedItems)
 	case u.Truth != "" && u.Truth != inspection.TruthGood && u.Truth != inspection.TruthDefective:
@@ -61,7 +56,15 @@ func (u Update) validate(items int) error {
 		return fmt.Errorf("%w: the change is incomplete: give a label, classes, a use, or boxes with set_boxes",
 			inspection.ErrInvalid)
 	}
-	return errors.Join(u.validateBoxes(), u.PartLabels.Validate())
+	return errors.Join(u.validateBoxes(), u.validateParts(items))
+}
+
+func (u Update) validateParts(items int) error {
+	if u.PartLabels != nil && (items != 1 || u.ClearPartLabels) {
+		return fmt.Errorf("%w: parts have their own places in each image: "+
+			"name one item, and do not also clear its parts", inspection.ErrInvalid)
+	}
+	return u.PartLabels.Validate()
 }
 
 func (u Update) validateBoxes() error {

@@ -11,6 +11,7 @@ import (
 // A detector of defects passes an image in which it finds nothing, so only its image limits stop a strange image. The
 // images of a count vary with the number of their objects.
 func TestImageLimitsAreWiderForACountThanForDefects(t *testing.T) {
+	const text = "name: a\nmodel: a\nbudget: 1s\nimage:\n  size: any\nclasses: {\"*\": {reject_at: 0.5}}\n"
 	frame := func(contrast, sharpness float64) inspection.ImageFacts {
 		return inspection.ImageFacts{Width: 64, Height: 64, Mean: 100, Contrast: contrast, Sharpness: sharpness}
 	}
@@ -19,7 +20,7 @@ func TestImageLimitsAreWiderForACountThanForDefects(t *testing.T) {
 		inspection.DetectorDefects: false,
 	} {
 		made := &teach.Taught{Detected: teach.DetectorFacts{Use: use, Frames: []inspection.ImageFacts{frame(48, 100)}}}
-		made.Recipe.YAML = []byte("name: a\nmodel: a\nbudget: 1s\nimage:\n  size: any\nclasses: {\"*\": {reject_at: 0.5}}\n")
+		made.Recipe.YAML = []byte(text)
 		fitImageLimits(made, inspection.ImageLimits{}, true)
 		r, err := recipe.Parse("", made.Recipe.YAML, nil)
 		if err != nil {

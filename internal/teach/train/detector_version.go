@@ -81,6 +81,11 @@ func (m *DetectorModel) buildGraphs(ctx context.Context, rt *ort.Runtime, d *gra
 	m.manifest = d.Manifest(len(m.Images), m.filter)
 	m.graphs = map[string][]byte{}
 	var searchers []*searcher
+	defer func() {
+		for _, s := range searchers {
+			s.close()
+		}
+	}()
 	for _, name := range []string{models.GraphFile, graph.Int8File} {
 		file, err := d.Graph(name == graph.Int8File)
 		if err != nil {
@@ -90,7 +95,6 @@ func (m *DetectorModel) buildGraphs(ctx context.Context, rt *ort.Runtime, d *gra
 		if err != nil {
 			return 0, err
 		}
-		defer s.close()
 		m.graphs[name] = file
 		searchers = append(searchers, s)
 	}

@@ -31,14 +31,18 @@ func (m *DetectorModel) extractViews(
 	ctx context.Context, rt *ort.Runtime, classes []string, step func(),
 ) ([][]graph.DetectorView, error) {
 	size := m.Choice.Size
-	var backbones [2]*ort.Graph
-	for i := range backbones {
-		backbone, err := loadGraph(rt, graph.Extractor{Size: size, Int8: i == 1}.DetectorFeatures)
+	var backbones []*ort.Graph
+	defer func() {
+		for _, backbone := range backbones {
+			_ = backbone.Close()
+		}
+	}()
+	for _, isInt8 := range []bool{false, true} {
+		backbone, err := loadGraph(rt, graph.Extractor{Size: size, Int8: isInt8}.DetectorFeatures)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = backbone.Close() }()
-		backbones[i] = backbone
+		backbones = append(backbones, backbone)
 	}
 	copies := min(max(wantedViews/len(m.Images)-1, minCopies), maxCopies)
 	copies = max(min(copies, maxViewPatches/(len(m.Images)*size.Patches())-1), 1)
