@@ -54,8 +54,9 @@ func TestEverydayLevels(t *testing.T) {
 	good := colourPhotos(t, "photos/cola/Normal/*", 30)
 	under := colourPhotos(t, "photos/cola/BottleUnderfilled/*", 10)
 	over := colourPhotos(t, "photos/cola/BottleOverfilled/*", 10)
-	var onLevel, sideways, changed int
-	var first, final bottleTally
+	noLabel := colourPhotos(t, "photos/cola/LabelMissing/*", 10)[:3]
+	var onLevel, sideways, changed, moved int
+	var first, final, misled bottleTally
 	count := func(tally *bottleTally, text string, bottles ...[]photo) {
 		r := parsed(text)
 		for _, p := range slices.Concat(bottles...) {
@@ -88,7 +89,14 @@ func TestEverydayLevels(t *testing.T) {
 		}
 		text := withOneCheck(template.Pixels.Size, box, tool)
 		count(&first, text, good[1:], under, over)
-		text, choices := tooltest.FitRecipe(
+		// A missing label is not this check's job. The engineer consents to every move, which is the worst case.
+		withLabels, choices := tooltest.FitRecipe(
+			t, text, framesOf(good[:fittedGood]), framesOf(under[:fittedBad], over[:fittedBad], noLabel))
+		if len(choices) > 0 && choices[0].Move != nil {
+			moved++
+		}
+		count(&misled, withLabels, good[fittedGood:], under[fittedBad:], over[fittedBad:])
+		text, choices = tooltest.FitRecipe(
 			t, text, framesOf(good[:fittedGood]), framesOf(under[:fittedBad], over[:fittedBad]))
 		changed += len(choices)
 		count(&final, text, good[fittedGood:], under[fittedBad:], over[fittedBad:])
@@ -98,7 +106,29 @@ func TestEverydayLevels(t *testing.T) {
 	first.report(t, "the first try")
 	t.Logf("the images chose other settings for %d boxes", changed)
 	stopped, passed := final.report(t, "after fitting (bars 5 and 1)")
-	if onLevel < 18 || sideways > 0 || stopped > 5 || passed > 1 {
+	t.Logf("with three bottles without a label among the bad ones, another edge is offered for %d boxes", moved)
+	_, passedWhenMisled := misled.report(t, "after fitting with those bottles (bar 1 for the wrong levels)")
+	if onLevel < 18 || sideways > 0 || stopped > 5 || passed > 1 || passedWhenMisled > 1 {
+		t.Error("MISSED")
+	}
+}
+
+// TestEverydayLevelBesideALabel draws a box from the cap to the top of the label, whose edge would stop the bottles
+// without a label.
+func TestEverydayLevelBesideALabel(t *testing.T) {
+	const box = "box: [140, 10, 215, 200]"
+	good := colourPhotos(t, "photos/cola/Normal/*", 30)
+	under := colourPhotos(t, "photos/cola/BottleUnderfilled/*", 10)
+	over := colourPhotos(t, "photos/cola/BottleOverfilled/*", 10)
+	noLabel := colourPhotos(t, "photos/cola/LabelMissing/*", 10)[:3]
+	text := withOneCheck(good[0].Pixels.Size, box, must(good[0].Propose(t, box, firstEdge("position"))))
+	text, choices := tooltest.FitRecipe(t, text, framesOf(good[:10]), framesOf(under[:2], over[:2], noLabel))
+	var tally bottleTally
+	for _, p := range slices.Concat(good[10:], under, over) {
+		_, ruling := p.Inspect(t, parsed(text))
+		tally.count(p, ruling)
+	}
+	if _, passed := tally.report(t, fmt.Sprint("after the images chose ", choices)); passed > 0 {
 		t.Error("MISSED")
 	}
 }

@@ -97,6 +97,8 @@ type Check struct {
 	// Settings is the decoded YAML below the key of the tool's kind, and Proposed is that below the key `proposed`. A
 	// setting may change only if it has the same value in both.
 	Settings, Proposed map[string]any
+	// KeepsEdges is true if a person has declined a Choice.Move, so that Fit must not offer another edge.
+	KeepsEdges bool
 }
 
 // Proposal is the result of Propose.

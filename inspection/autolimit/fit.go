@@ -36,6 +36,8 @@ type Choice struct {
 	// Patch is a merge patch for Check.Settings. It leaves the limits to a later call of Propose.
 	Patch         map[string]any
 	Before, After Outcome
+	// Move is set if the settings measure another edge than the present ones. They then need a person's consent.
+	Move *Move
 }
 
 // Apply writes the choice into a check's settings, and marks them as proposed. It does not replace Check.Checker.
@@ -110,7 +112,10 @@ type trial struct {
 type sighting struct {
 	outputs               map[string]any // outputs contains the result of Checker.Run for each region's name.
 	readings              []Reading
+	edges                 []inspection.Edge
 	stopped, findsNothing bool
+	// findsFault is true if the check has judged a region and stopped it, instead of only refusing to judge.
+	findsFault bool
 }
 
 // recorded returns the trial of a check's present settings, from the results that the images already have.
@@ -137,7 +142,9 @@ func (t *trial) sightingOf(outputs map[string]any, results []inspection.RegionRe
 		readings := ReadingsOf(t.Name, t.Checker, g.Values, outputs[g.Name])
 		s.readings = append(s.readings, readings...)
 		s.stopped = s.stopped || g.Verdict != inspection.Pass
+		s.edges = append(s.edges, g.Edges...)
 		s.findsNothing = s.findsNothing || g.Verdict == inspection.Undetermined || t.lacksMainValue(readings)
+		s.findsFault = s.findsFault || g.Verdict == inspection.Fail || g.Verdict == inspection.Review
 	}
 	return s
 }
@@ -263,51 +270,111 @@ func (f *fitting) outcomeOf(k int, t *trial) (o Outcome) {
 		}
 	}
 	for _, i := range f.bad {
-		otherStops := func(other *trial) bool { return other != f.present[k] && other.seen[i].stopped }
 		if t.seen[i].stopped {
 			o.StoppedBad++
-		} else if !slices.ContainsFunc(f.present, otherStops) {
+		} else if !f.othersStop(k, i) {
 			o.Escapes++
 		}
 	}
 	return o
 }
 
-// choose tries the candidates of check k, and keeps the best one in f.present.
-func (f *fitting) choose(ctx context.Context, k int, c Check) (choice Choice, found bool) {
-	before := f.outcomeOf(k, f.present[k])
-	choice = Choice{Tool: c.Name, Before: before, After: before}
-	examples := f.examples(c, f.present[k].outliers)
-	isUnbeatable := func(o Outcome) bool {
-		return o.UnmeasuredGood <= f.tolerated() && o.StoppedBad == len(f.bad) &&
-			(o.StoppedGood == 0 || len(f.bad) == 0)
+// othersStop reports whether any check but check k stops image i.
+func (f *fitting) othersStop(k, i int) bool {
+	return slices.ContainsFunc(f.present, func(other *trial) bool {
+		return other != f.present[k] && other.seen[i].stopped
+	})
+}
+
+// ownFaults returns the bad images that only check k stops by what it has measured. That includes too few agreeing
+// calipers, which is how a level outside the box shows. Other settings must stop all of these images, however many other
+// bad images they would gain, because those may show a fault that is not this check's job. Settings that often measure
+// nothing in good images stop bad ones by accident, and so have no faults of their own.
+func (f *fitting) ownFaults(k int) (images []int) {
+	if f.outcomeOf(k, f.present[k]).UnmeasuredGood > f.tolerated() {
+		return nil
 	}
-	if len(examples.Good) == 0 || isUnbeatable(before) {
+	for _, i := range f.bad {
+		if f.present[k].seen[i].findsFault && !f.othersStop(k, i) {
+			images = append(images, i)
+		}
+	}
+	return images
+}
+
+// tryOnGood gives check k, whose settings are those of c, a candidate's settings and its limits, and judges the good
+// images. It also returns what the candidate changes. It returns nil if the candidate is not allowed or changes nothing.
+func (f *fitting) tryOnGood(k int, c Check, candidate inspection.Proposal) (_ *trial, changes map[string]any) {
+	check, changes, allowed := c.patched(candidate)
+	t := &trial{Check: check, seen: make([]sighting, len(f.images))}
+	if !allowed || len(changes) == 0 || !f.parse(t) {
+		return nil, nil
+	}
+	for _, i := range f.good {
+		t.seen[i] = f.judge(t, f.images[i], t.run(f.images[i]))
+	}
+	f.setLimits(k, t)
+	return t, changes
+}
+
+// choose tries other settings for check k, and keeps the best ones in f.present. It first fits the cutoffs, which keeps
+// the present edge, so that a candidate with another edge has to beat the best that the present edge can do.
+func (f *fitting) choose(ctx context.Context, k int, c Check) (choice Choice, found bool) {
+	original := f.present[k]
+	before := f.outcomeOf(k, original)
+	choice = Choice{Tool: c.Name, Before: before, After: before}
+	examples := f.examples(c, original.outliers)
+	if len(examples.Good) == 0 {
 		return choice, false
 	}
-	for _, candidate := range c.Checker.(Fitter).Candidates(ctx, examples) {
-		check, changes, allowed := c.patched(candidate)
-		t := &trial{Check: check, seen: make([]sighting, len(f.images))}
-		if ctx.Err() != nil || isUnbeatable(choice.After) || !allowed || len(changes) == 0 || !f.parse(t) {
-			continue
-		}
-		for _, i := range f.good {
-			t.seen[i] = f.judge(t, f.images[i], t.run(f.images[i]))
-		}
-		f.setLimits(k, t)
-		// Without this rule, a candidate that stops every image would win.
-		mayStop := max(f.tolerated(), before.StoppedGood-before.UnmeasuredGood)
-		if o := f.outcomeOf(k, t); o.UnmeasuredGood > 0 || o.StoppedGood > mayStop {
-			continue
+	ownFaults := f.ownFaults(k)
+	// consider makes t the best settings if the images prefer them. The patch leads from the original settings to t.
+	consider := func(t *trial, patch map[string]any) bool {
+		move := f.moveBetween(original, t)
+		if move != nil && c.KeepsEdges {
+			return false
 		}
 		f.judgeBad(t)
-		if o := f.outcomeOf(k, t); f.isBetter(o, choice.After) && !isSlightGain(o, before) {
-			f.present[k] = t
-			choice.Patch = changes
-			choice.After = o
+		o := f.outcomeOf(k, t)
+		losesFault := slices.ContainsFunc(ownFaults, func(i int) bool { return !t.seen[i].stopped })
+		if losesFault || !f.isBetter(o, choice.After) || isSlightGain(o, before) {
+			return false
+		}
+		f.present[k] = t
+		choice = Choice{Tool: c.Name, Patch: patch, Before: before, After: o, Move: move}
+		return true
+	}
+	fitCutoffs := func() {
+		t, changes := f.withFittedCutoffs(k)
+		if t != nil && f.outcomeOf(k, t).StoppedGood <= choice.After.StoppedGood {
+			consider(t, combined(choice.Patch, changes))
 		}
 	}
+	fitCutoffs()
+	ownFaults = append(ownFaults, f.ownFaults(k)...)
+	if f.isUnbeatable(choice.After) {
+		return choice, choice.Patch != nil
+	}
+	// Without this limit, a candidate that stops every image would win.
+	mayStop := max(f.tolerated(), before.StoppedGood-before.UnmeasuredGood)
+	hasWinner := false
+	for _, candidate := range c.Checker.(Fitter).Candidates(ctx, examples) {
+		if ctx.Err() != nil || f.isUnbeatable(choice.After) {
+			break
+		}
+		if t, changes := f.tryOnGood(k, c, candidate); t != nil {
+			o := f.outcomeOf(k, t)
+			hasWinner = o.UnmeasuredGood == 0 && o.StoppedGood <= mayStop && consider(t, changes) || hasWinner
+		}
+	}
+	if hasWinner && ctx.Err() == nil {
+		fitCutoffs()
+	}
 	return choice, choice.Patch != nil
+}
+
+func (f *fitting) isUnbeatable(o Outcome) bool {
+	return o.UnmeasuredGood <= f.tolerated() && o.StoppedBad == len(f.bad) && (o.StoppedGood == 0 || len(f.bad) == 0)
 }
 
 // tolerated returns how many good images may be wrongly labelled, which is a tenth of them, rounded up.

@@ -15,9 +15,10 @@ type span struct {
 	low, high Reading
 }
 
+func byNumber(a, b Reading) int { return cmp.Compare(a.Number, b.Number) }
+
 // spans returns a span for each part that counts and has a reading.
 func (l Limit) spans(tool string, parts []Part, counts []bool) (all []span) {
-	byNumber := func(a, b Reading) int { return cmp.Compare(a.Number, b.Number) }
 	for i, part := range parts {
 		var own []Reading
 		for _, r := range part.Readings {

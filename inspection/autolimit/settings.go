@@ -105,6 +105,20 @@ func merged(settings, patch map[string]any) map[string]any {
 	return out
 }
 
+// combined returns one merge patch that has the effect of two. Unlike merged, it keeps the keys that a patch removes.
+func combined(first, second map[string]any) map[string]any {
+	out := map[string]any{}
+	maps.Copy(out, first)
+	for key, value := range second {
+		if nested, isMapping := value.(map[string]any); isMapping {
+			inner, _ := out[key].(map[string]any)
+			value = combined(inner, nested)
+		}
+		out[key] = value
+	}
+	return out
+}
+
 func cloned(value any) any {
 	switch value := value.(type) {
 	case map[string]any:

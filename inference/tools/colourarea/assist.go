@@ -78,6 +78,8 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 	}
 	p["min"] = *inspection.Rounded(limits.from, decimals)
 	p["max"] = *inspection.Rounded(limits.to, decimals)
+	// One image does not show how much the light varies, so the median may lie anywhere until good images narrow it.
+	p[medianName] = []float64{0, math.MaxUint8}
 	return p, nil
 }
 

@@ -37,6 +37,11 @@ type areaKeys struct {
 	// The range of a pixel's brightest channel, which is its grey value in a grey image. Values: `[low, high]`, 0 to 255.
 	// Default: any.
 	Brightness []float64 `yaml:"brightness"`
+	// The range for the median brightness of the pixels that `coverage` counts, which the tool then reports as
+	// `median_brightness`. It tells a dark variant from a light one of the same hue, even if the shadows of the light
+	// variant are as dark as the dark one. It needs `min`, and is checked only if the coverage passes. Values:
+	// `[low, high]`, 0 to 255. Default: any.
+	MedianBrightness []float64 `yaml:"median_brightness"`
 	// Restricts the region to a ring. The outer circle is the largest that fits the region's box, and the number is the
 	// inner radius as a fraction of the outer radius. Values: 0.01 to 0.98. Default: the whole region.
 	Ring float64 `yaml:"ring"`
@@ -110,6 +115,13 @@ func parse(tool recipe.Settings) inspection.Tool {
 		}
 		c.colours[channel] = interval{ends[0], ends[1]}
 	}
+	if s.Has(medianName) {
+		ends := s.Numbers(medianName, 2, 0, math.MaxUint8)
+		if ends[0] >= ends[1] {
+			s.Fail(medianName, "write [low, high], with a margin for the light", "it is no range")
+		}
+		c.median = interval{ends[0], ends[1]}
+	}
 	if s.Has("hue") && c.colours[saturation].from == 0 {
 		s.Fail("hue", "add a saturation that begins above 0, such as [40, 100]", "grey pixels have no hue")
 	}
@@ -120,16 +132,22 @@ type checker struct {
 	colours  colourRange
 	ring     float64
 	min, max *float64
+	median   interval // median limits the median brightness. It is zero if the recipe lacks that key.
 }
 
 type measurement struct {
 	coverage float64 // in percent
 	// shades is the range of brightness of the chosen pixels, without their darkest and their brightest tenth.
 	shades  interval
+	median  float64 // median is the median brightness of the chosen pixels.
 	refusal inspection.Problem
 }
 
-const coverageName = "coverage"
+// These are the names of the tool's values.
+const (
+	coverageName = "coverage"
+	medianName   = "median_brightness"
+)
 
 var tooSmall = inspection.Problemf("REGION_TOO_SMALL", "it is too thin to contain a pixel: draw it larger")
 
@@ -174,6 +192,7 @@ func (c checker) measure(crop inspection.Crop) measurement {
 	}
 	m := measurement{coverage: 100 * chosen / all}
 	m.shades = interval{float64(shades.Quantile(0.1)), float64(shades.Quantile(0.9))}
+	m.median = float64(shades.Quantile(0.5))
 	switch frame, _ := crop.Frame(); {
 	case all == 0:
 		m.refusal = tooSmall
@@ -193,7 +212,16 @@ func (c checker) measure(crop inspection.Crop) measurement {
 }
 
 // NumberNames implements inspection.Measurer.
-func (checker) NumberNames() []string { return []string{coverageName} }
+func (c checker) NumberNames() []string {
+	if c.limitsMedian() {
+		return []string{coverageName, medianName}
+	}
+	return []string{coverageName}
+}
+
+func (c checker) limitsMedian() bool {
+	return c.median != interval{} && c.median != anyColour[brightness] && c.needsColour()
+}
 
 // Judge reports the share of the chosen pixels as the value "coverage", in percent.
 func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
@@ -201,9 +229,18 @@ func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
 	if !ran || !m.refusal.IsZero() {
 		return inspection.Refused(m.refusal)
 	}
-	return inspection.ToolResult{NeedsUsableImage: true, Values: []inspection.Value{
-		{Name: coverageName, Number: inspection.Rounded(m.coverage, 2), Unit: "%", Min: c.min, Max: c.max},
-	}}
+	coverage := inspection.Rounded(m.coverage, 2)
+	values := []inspection.Value{{Name: coverageName, Number: coverage, Unit: "%", Min: c.min, Max: c.max}}
+	if c.limitsMedian() && m.coverage > 0 {
+		median := inspection.Value{Name: medianName, Number: &m.median}
+		// The few chosen pixels of an absent part have any brightness, which would only add a misleading second fault.
+		if *coverage >= *c.min && (c.max == nil || *coverage <= *c.max) {
+			median.Min = &c.median.from
+			median.Max = &c.median.to
+		}
+		values = append(values, median)
+	}
+	return inspection.ToolResult{NeedsUsableImage: true, Values: values}
 }
 
 // Constants implements inspection.ConstantUser. Cameras see colours differently, so each camera must be confirmed with

@@ -3,6 +3,7 @@ package colourarea
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
@@ -51,7 +52,18 @@ func (c checker) AdjustableLimits() []autolimit.Limit {
 		Highest:    c.colours[brightness].to,
 		IsConstant: true,
 	}
-	return []autolimit.Limit{coverage, shades, autolimit.OtherConstants}
+	// The range of brightness must admit the part's shadows, and so it may admit a darker variant too. The median has
+	// to allow only for the light, which may change by 20 %.
+	const medianRoom = 0.21
+	median := autolimit.Limit{
+		Readings: []string{medianName},
+		Min:      medianName + ".0",
+		Max:      medianName + ".1",
+		Margin:   2,
+		Share:    medianRoom,
+		Highest:  math.MaxUint8,
+	}
+	return []autolimit.Limit{coverage, shades, median, autolimit.OtherConstants}
 }
 
 // SetupReadings implements autolimit.SetupReader.
@@ -64,7 +76,7 @@ func (c checker) SetupReadings(output any) (all []autolimit.Reading) {
 		room := lightRoom*shade + noiseLevels
 		all = append(all, autolimit.Reading{Name: channelKeys[brightness], Number: shade, Room: room})
 	}
-	return all
+	return append(all, autolimit.Reading{Name: medianName, Number: m.median})
 }
 
 // Candidates implements autolimit.Fitter. The first candidate is proposed like the present range, but from the pixels of

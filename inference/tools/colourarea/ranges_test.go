@@ -110,6 +110,20 @@ func TestGoodImagesTellLightAndDarkVariantsApart(t *testing.T) {
 	}
 }
 
+// The groove of a light cap is as dark as a dark cap, so no range of brightness alone tells the two apart.
+func TestMedianTellsVariantsApartWhoseShadesOverlap(t *testing.T) {
+	dark := rgb{50, 62, 79}
+	light := rgb{86, 110, 126}
+	for own, other := range map[rgb]rgb{dark: light, light: dark} {
+		good := tenCaps(own, belt)
+		tool := tooltest.Fit(t, region, click(t, good[0], "40,40"), good, nil)
+		for seed := range uint64(20) {
+			noisyCap(other, belt, 1, 20+seed).Judge(t, region, tool).Want(t, inspection.Fail, "")
+			noisyCap(own, belt, 1, 20+seed).Judge(t, region, tool).Want(t, inspection.Pass, "")
+		}
+	}
+}
+
 func TestGoodImagesDoNotNarrowTheRangeOfAStain(t *testing.T) {
 	const tool = reds + "brightness: [20, 255], max: 30}"
 	speck := dot(2, red, cardboard, 1, plain)

@@ -63,6 +63,35 @@ func (g *checker) AdjustableLimits() (all []autolimit.Limit) {
 	return all
 }
 
+// featureAgreement names the reading for min_agreement. Unlike the value "agreement", it belongs to one feature.
+const featureAgreement = "feature_agreement"
+
+// prefixOf returns the beginning of the keys and readings that belong to feature i.
+func (g *checker) prefixOf(i int) string {
+	if g.hasBoxes() {
+		return pairKeys[i] + "."
+	}
+	return ""
+}
+
+// Cutoffs implements autolimit.CutoffFitter. A largest or smallest width has none, because it could lie at any caliper
+// that finds no edge.
+func (g *checker) Cutoffs() (all []autolimit.Cutoff) {
+	const margin = 4 // in percent of the calipers
+	for i, f := range g.features {
+		if !f.isContour && (i == 0 || g.hasBoxes()) {
+			all = append(all, autolimit.Cutoff{
+				Reading: g.prefixOf(i) + featureAgreement,
+				Key:     g.prefixOf(i) + "caliper.min_agreement",
+				Value:   f.requiredAgreement(),
+				Lowest:  leastAgreement,
+				Margin:  margin,
+			})
+		}
+	}
+	return all
+}
+
 // SetupReadings implements autolimit.SetupReader. Each reading asks for the room that Propose gives to a template. The
 // shades are those that the calipers see, also if the present ranges do not admit them.
 func (g *checker) SetupReadings(output any) (all []autolimit.Reading) {
@@ -73,15 +102,14 @@ func (g *checker) SetupReadings(output any) (all []autolimit.Reading) {
 			autolimit.Reading{Name: name, Number: seen.high, Room: allowed.high - seen.high})
 	}
 	for i, c := range m.found {
+		prefix := g.prefixOf(i)
+		oneCaliper := 100 / float64(len(c.calipers))
+		all = append(all, autolimit.Reading{Name: prefix + featureAgreement, Number: c.agreement(), Room: oneCaliper})
 		f := g.features[i]
 		f.grey = [2]greyRange{}
 		c = f.findConsensus(&scanner{}, c.rake)
 		if f.whyMissing(c) != "" {
 			continue
-		}
-		prefix := ""
-		if g.hasBoxes() {
-			prefix = pairKeys[i] + "."
 		}
 		seen, allowed := candidate{feature: f, picks: c.agreeing}.bothShades()
 		for side, key := range greyKeys {

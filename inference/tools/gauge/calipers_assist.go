@@ -404,12 +404,12 @@ func (f feature) candidates(
 // try rates the settings f on the good part. The best edge is strong, lies where a person would have put it in the
 // region, has a plain area before it, and would be picked on a slightly different part too.
 func (f feature) try(tool *scanner, rakes []rake) candidate {
-	const leastAgreement, leastClearShare = 50, 0.35
+	const leastProposedAgreement, leastClearShare = 50, 0.35
 	c := candidate{feature: f, agreement: 100}
 	var calipers, depths float64
 	for _, r := range rakes {
 		side := f.findConsensus(tool, r)
-		if c.agreement = min(c.agreement, side.agreement()); c.agreement < leastAgreement {
+		if c.agreement = min(c.agreement, side.agreement()); c.agreement < leastProposedAgreement {
 			return c
 		}
 		c.picks = append(c.picks, side.agreeing...)

@@ -56,6 +56,7 @@ const anyObject = "any"
 const (
 	defaultContrast    = 20
 	defaultAgreement   = 60
+	leastAgreement     = 30
 	defaultSmoothingPx = 1.5
 	leastContrast      = 2
 	fewestCalipers     = 6
@@ -116,7 +117,7 @@ func parseSearch(s recipe.Settings, inherited search) search {
 		channel:      cmp.Or(channel(named), inherited.channel),
 		pick:         cmp.Or(s.Choice("pick", pickFirst, pickLast, pickStrongest), inherited.pick),
 		minContrast:  cmp.Or(s.Number("min_contrast", leastContrast, 250), inherited.minContrast),
-		minAgreement: cmp.Or(s.Number("min_agreement", 30, 100), inherited.minAgreement),
+		minAgreement: cmp.Or(s.Number("min_agreement", leastAgreement, 100), inherited.minAgreement),
 		ring:         inherited.ring,
 		smoothingPx:  cmp.Or(s.Number("smoothing_px", 0.5, 20), inherited.smoothingPx),
 		outlierPx:    cmp.Or(s.Number("outlier_px", 0.5, 1000), inherited.outlierPx),

@@ -14,7 +14,10 @@ import (
 
 // This file offers other channels, polarities, edges and thresholds, among which the labelled images choose.
 
-var _ autolimit.Fitter = (*checker)(nil)
+var (
+	_ autolimit.Fitter       = (*checker)(nil)
+	_ autolimit.CutoffFitter = (*checker)(nil)
+)
 
 // maxCandidates limits the list, because each candidate is run on every labelled image.
 const maxCandidates = 4

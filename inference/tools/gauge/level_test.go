@@ -154,3 +154,23 @@ func TestColourChannelNeedsColourAndStaysAPersonsChoice(t *testing.T) {
 	}
 	f.Judge(t, bottleBox, tool).WantNear(t, position, inRGB, 0.001)
 }
+
+func TestMoveToAnotherEdgeIsShownAndCanBeDeclined(t *testing.T) {
+	const text = "{name: p, budget: 1s, image: {size: [80, 120]}, regions: [{name: r, tool: t, " + bottleBox + "}], " +
+		"tools: {t: {gauge: {measure: position, unit: px, nominal: 52, tolerance: 4, direction_deg: 90, " +
+		"object: bright, grey_outside: [50, 130], caliper: {pick: first, min_contrast: 25}}}}}"
+	rib := ribAt(fullRow-10, 70)
+	good := fullBottles(1, cola, rib)
+	bad := bottles(2, cola, rib, 85, 90)
+	_, choices := tooltest.FitRecipe(t, text, good, bad)
+	if len(choices) != 1 || choices[0].Move == nil {
+		t.Fatalf("got %+v, want a move", choices)
+	}
+	move := choices[0].Move
+	if from, to := move.Before[0].From.Y, move.After[0].From.Y; from > fullRow-10 || to-from < 4 {
+		t.Errorf("got a move from row %g to row %g, want one down from the top of the rib", from, to)
+	}
+	if _, choices = tooltest.FitRecipe(t, text, good, bad, "t"); len(choices) > 0 && choices[0].Move != nil {
+		t.Errorf("got %+v, want the declined move to be left out", choices)
+	}
+}

@@ -27,10 +27,14 @@ func Fit(t testing.TB, outline, tool string, good, bad []Frame) string {
 	return text[1 : len(text)-1]
 }
 
-// FitRecipe is like Fit for the text of a whole recipe. It also returns which settings the frames have chosen.
-func FitRecipe(t testing.TB, text string, good, bad []Frame) (string, []autolimit.Choice) {
+// FitRecipe is like Fit for the text of a whole recipe. It also returns which settings the frames have chosen. It
+// consents to each move to another edge, except for the tools in keepEdges.
+func FitRecipe(t testing.TB, text string, good, bad []Frame, keepEdges ...string) (string, []autolimit.Choice) {
 	t.Helper()
 	r, checks := parseChecks(t, text)
+	for i, c := range checks {
+		checks[i].KeepsEdges = slices.Contains(keepEdges, c.Name)
+	}
 	var images []autolimit.Image
 	for i, f := range slices.Concat(good, bad) {
 		im, _ := f.Inspect(t, r)

@@ -113,6 +113,7 @@ export const en = (part: string) => ({
     edge_angle: 'Edge angle',
     agreement: 'Calipers that agree',
     coverage: 'Area of the colour',
+    median_brightness: 'Brightness of the colour',
     centre_x: 'Centre X',
     centre_y: 'Centre Y',
     distance: 'Distance',

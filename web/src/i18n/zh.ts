@@ -105,6 +105,7 @@ export const zh = (part: string): Texts => ({
     edge_angle: '边缘角度',
     agreement: '卡尺一致率',
     coverage: '色块面积',
+    median_brightness: '色块亮度',
     centre_x: '圆心 X 坐标',
     centre_y: '圆心 Y 坐标',
     distance: '距离',

@@ -11,6 +11,7 @@ import { removeValue, setValue, valueAt } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
 
 const name = 'colour_area'
+const median = 'median_brightness'
 const firstRing = 0.6
 
 function AreaSettings({ path, region, follow, picker }: ToolFormProps) {
@@ -76,10 +77,12 @@ export default {
   Advanced: Ranges,
   hasConstants: true,
   picks: 'colour',
-  proposed: ['min', 'max', 'hue', 'saturation', 'brightness'],
+  proposed: ['min', 'max', 'hue', 'saturation', 'brightness', median],
   ringOf: (settings) => (valueAt(settings, ['ring']) ? ['ring'] : undefined),
-  setLimit: (yaml, path, _, side, to) =>
-    setValue(yaml, [...path, name, side], Math.max(0, Math.min(to, 100))),
+  setLimit: (yaml, path, value, side, to) =>
+    value.name === median
+      ? setValue(yaml, [...path, name, median, side === 'min' ? 0 : 1], Math.min(to, 255))
+      : setValue(yaml, [...path, name, side], Math.max(0, Math.min(to, 100))),
   texts,
   cards: [
     {

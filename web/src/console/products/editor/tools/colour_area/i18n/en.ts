@@ -21,5 +21,6 @@ export const en = {
     hue: ['Hue from, °', 'Hue to, °'],
     saturation: ['Saturation from, %', 'Saturation to, %'],
     brightness: ['Brightness from', 'Brightness to'],
+    median_brightness: ['Median brightness from', 'Median brightness to'],
   },
 }

@@ -22,5 +22,6 @@ export const zh: typeof en = {
     hue: ['色相起点（°）', '色相终点（°）'],
     saturation: ['饱和度下限（%）', '饱和度上限（%）'],
     brightness: ['亮度下限', '亮度上限'],
+    median_brightness: ['亮度中位数下限', '亮度中位数上限'],
   },
 }
