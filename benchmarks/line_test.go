@@ -39,7 +39,7 @@ const (
 	opcuaBar   = 2
 	lineRecipe = "name: tiny\nmodel: tiny\nviews: [top, bottom]\nreport_at: 0.1\nbudget: 60s\nfallback: REVIEW\n" +
 		"keep: {pass: none}\n" +
-		"classes:\n  \"*\": {ignore: true}\n"
+		"classes:\n  \"*\": {review_at: 1}\n"
 	lineAlarms = "alarms.rules=[{kind: consecutive_defects}, {kind: repeated_location}, {kind: " +
 		"late_answers}, {kind: no_frames}, " +
 		"{kind: frozen_camera}, {kind: disk_space}, {kind: consumer_failing}]"

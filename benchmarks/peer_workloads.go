@@ -341,7 +341,7 @@ func (w *peerWorkload) prepareYOLOX(ctx context.Context) error {
 	if err := writeFrames(bad, w.frames[:1]); err != nil {
 		return err
 	}
-	if err := w.writeRecipe("cup: {reject_at: 0.3}"); err != nil {
+	if err := w.writeRecipe(`"*": {ignore: true}, cup: {reject_at: 0.3}`); err != nil {
 		return err
 	}
 	return runProgram(ctx, w.config.CLI, "models", "import", graph, "--name", w.model, "--out", w.models(), "--labels",
@@ -349,7 +349,7 @@ func (w *peerWorkload) prepareYOLOX(ctx context.Context) error {
 }
 
 // prepareSteel generates images of steel strips for the built-in steel classifier. The classifier has no class for good
-// steel, so the recipe ignores all classes to let the frames pass.
+// steel, so the recipe's threshold is the highest possible score, to let the frames pass.
 func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 	w.model = "steel"
 	// Give mosec the quantised model too. That model is published, so any user of mosec could run it.
@@ -368,16 +368,15 @@ func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return w.writeRecipe("")
+	return w.writeRecipe(`"*": {review_at: 1}`)
 }
 
-// writeRecipe writes the workload's recipe file. The argument rule is an optional line of YAML that configures one
-// defect class. All other classes are ignored. The recipe allows 60 s per frame, so that no frame is refused for lack
-// of time.
-func (w *peerWorkload) writeRecipe(rule string) error {
+// writeRecipe writes the workload's recipe file. The argument rules has the entries of the key "classes". The recipe
+// allows 60 s per frame, so that no frame is refused for lack of time.
+func (w *peerWorkload) writeRecipe(rules string) error {
 	w.keeps = "the images of frames that do not pass, which is the default"
-	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses:\n  \"*\": {ignore: true}\n  %s\n",
-		w.model, peerReportAt, rule)
+	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses: {%s}\n",
+		w.model, peerReportAt, rules)
 	return os.WriteFile(filepath.Join(w.recipes(), w.model+".yaml"), []byte(text), 0o600)
 }
 

@@ -34,12 +34,12 @@ func writeRecipes(dir string, series *synthetic.Series) error {
 			return err
 		}
 	}
-	// The circuit board recipe reports defects but does not let them affect the verdict. Every board therefore passes,
-	// and no image is saved.
+	// The circuit board recipe reports defects but its threshold is the highest possible score. Every board therefore
+	// passes, and no image is saved.
 	text := fmt.Sprintf(
 		"name: pcb-pair\nmodel: pcb-pair\nreference: {folder: templates, align: none}\nreport_at: %v\nbudget: 60s\n"+
 			"fallback: REVIEW\n"+
-			"keep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n",
+			"keep: {pass: none}\nclasses:\n  \"*\": {review_at: 1}\n",
 		reportAt,
 	)
 	if err := os.WriteFile(filepath.Join(dir, "pcb-pair.yaml"), []byte(text), 0o600); err != nil {

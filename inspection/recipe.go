@@ -134,9 +134,12 @@ type RecipeChange struct {
 	// line of the YAML. A base is required unless the recipe is new.
 	Base       int
 	By, Reason string
-	Override   bool // Override asks to make the change even if the release checks object. See draft.ReleaseRequest.
+	Subject    string // Subject is put before the reason in the audit log. It may be empty.
+	Override   bool   // Override asks to make the change even if the release checks object. See draft.ReleaseRequest.
 	// Accept names the bad images that the change may newly miss. See draft.ReleaseRequest.
 	Accept []string
+	// OnNotes receives the gate's notes once the change is committed. It may be nil.
+	OnNotes func([]Problem)
 }
 
 // RecipeRequest asks to roll a recipe back, or to take it out of use.

@@ -54,9 +54,13 @@ type Training struct {
 	// Whether the graph compares colours. Teaching again gives the next version the same value.
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
-	// What a surface model saw around the part. A draft whose recipe shows the model another background cannot be
+	// What the model saw around the part. A draft whose recipe shows the model another background cannot be
 	// released. Values: `visible`, `masked`, `painted`. Default: that of the recipe with which the version was released.
 	Background Background `yaml:"background,omitempty"`
+	// The crops that the version has learned. A draft whose recipe gives the model a crop with another locating, or with
+	// a side that differs by more than 10 %, cannot be released. Default: those of the recipe with which the version was
+	// released.
+	Crops []CropSpec `yaml:"crops,omitempty,flow"`
 	// The number of bad parts that were detected in cross-validation, and that no model had selected.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// The results of cross-validation, at the score threshold that was used in training.
@@ -217,6 +221,7 @@ func (d *manifestParser) validateTraining(t Training) {
 	if !slices.Contains([]Background{"", BackgroundVisible, BackgroundMasked, BackgroundPainted}, t.Background) {
 		d.errorf("training.background", "%q: want visible, masked or painted", t.Background)
 	}
+	d.validateCrops(t.Crops)
 	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
 		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")
 	}

@@ -31,7 +31,8 @@ func FromPoint(p inspection.Point) *assayv1.Point { return &assayv1.Point{X: p.X
 
 func toPoint(m *assayv1.Point) inspection.Point { return inspection.Point{X: m.GetX(), Y: m.GetY()} }
 
-func fromEdge(e inspection.Edge) *assayv1.Edge {
+// FromEdge converts an edge to its message.
+func FromEdge(e inspection.Edge) *assayv1.Edge {
 	return &assayv1.Edge{From: FromPoint(e.From), To: FromPoint(e.To), Radius: e.Radius}
 }
 

@@ -9851,7 +9851,7 @@ components:
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
         reason:
           type: string
-          description: Required.
+          description: Required once a station has run the recipe, and with `override`.
         templates:
           type: array
           items:
@@ -9874,9 +9874,15 @@ components:
         changed:
           type: boolean
           description: False if the active revision already had this content.
+        notes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: The notes that the audit log has recorded with the change. See CheckDraftResponse.notes.
       required:
         - revision
         - changed
+        - notes
     ApplySettingsRequest:
       type: object
       properties:
@@ -10846,7 +10852,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Problem'
-          description: What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release.
+          description: What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release, and the unmarked bad images that the draft stops for another fault than the active version.
       description: The result of checking a draft. The draft can be released if both objections and pending_test_sets are empty.
       required:
         - objections
@@ -12537,6 +12543,36 @@ components:
         - from
         - to
         - radius
+    EdgeMove:
+      type: object
+      properties:
+        image:
+          type: integer
+          description: The index of the image in FitSettingsRequest.images.
+          format: int32
+        width:
+          type: integer
+          description: The size of that image, in pixels.
+          format: int32
+        height:
+          type: integer
+          format: int32
+        before:
+          type: array
+          items:
+            $ref: '#/components/schemas/Edge'
+          description: Empty if the present settings find no edge in any good image.
+        after:
+          type: array
+          items:
+            $ref: '#/components/schemas/Edge'
+      description: Where a tool finds its edges in one good image, with its present and with its chosen settings.
+      required:
+        - image
+        - width
+        - height
+        - before
+        - after
     EditedRecipe:
       type: object
       properties:
@@ -12774,6 +12810,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Optics'
           description: The camera and calibration to assume for files, as in TryImageRequest.
+        keepEdges:
+          type: array
+          items:
+            type: string
+          description: The tools that must go on measuring their present edges, because the person has declined a FittedSettings.move.
     FitSettingsResponse:
       type: object
       properties:
@@ -12815,12 +12856,18 @@ components:
             - $ref: '#/components/schemas/FitOutcome'
           description: How the chosen settings did.
           nullable: true
+        move:
+          allOf:
+            - $ref: '#/components/schemas/EdgeMove'
+          description: Set if the chosen settings measure another edge than the present ones. Show both edges to the person, and apply the patch only with their consent. If they decline, repeat the request with the tool in `keep_edges`.
+          nullable: true
       description: The settings that the labelled images have chosen for one tool.
       required:
         - tool
         - patch
         - before
         - after
+        - move
     FolderFile:
       type: object
       properties:
@@ -15455,6 +15502,10 @@ components:
           type: integer
           description: The number of counted bad images that come from production. They are mostly the defects that are easy to find.
           format: int32
+        notHeldOut:
+          type: integer
+          description: The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that it judges wrongly even so is counted.
+          format: int32
       description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`.
       required:
         - bad
@@ -15465,6 +15516,7 @@ components:
         - fitted
         - taught
         - badFromLine
+        - notHeldOut
     ModbusLink:
       type: object
       properties:
@@ -15985,6 +16037,7 @@ components:
         - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
         - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
         - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
+        - `OBJECTION_CAUSE_OUTDATED_TOOL`: The recipe has a tool that was made for a method which no longer exists, so no part would pass. Nobody can override this objection.
         - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
         - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
       enum:
@@ -16007,6 +16060,7 @@ components:
         - OBJECTION_CAUSE_CAMERA_NOT_SETTABLE
         - OBJECTION_CAUSE_CHANGES_CLASSES
         - OBJECTION_CAUSE_OTHER_PREPROCESSING
+        - OBJECTION_CAUSE_OUTDATED_TOOL
         - OBJECTION_CAUSE_MISLABELLED
         - OBJECTION_CAUSE_TEACHING_WARNING
       type: string
@@ -17631,7 +17685,7 @@ components:
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
         reason:
           type: string
-          description: Required.
+          description: Required once a station has run one of the affected recipes, and with `override` or `accept`.
         override:
           type: boolean
           description: Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section.
@@ -18252,7 +18306,7 @@ components:
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
         reason:
           type: string
-          description: Required.
+          description: Required once a station has run the recipe, and with `override`.
         override:
           type: boolean
           description: Make the change even if it fails the release checks.
@@ -18451,7 +18505,7 @@ components:
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
         reason:
           type: string
-          description: Required.
+          description: Required once a station has run the recipe.
         force:
           type: boolean
           description: Retire the recipe even if it received a production frame in the last 10 minutes, which otherwise returns FAILED_PRECONDITION.
@@ -21082,6 +21136,9 @@ components:
           description: The label that the image had for counted_verdict, which no longer holds once the label changes.
           allOf:
             - $ref: '#/components/schemas/Truth'
+        notHeldOut:
+          type: boolean
+          description: True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out.
       required:
         - judgement
         - regions
@@ -21093,6 +21150,7 @@ components:
         - imageLimits
         - countedVerdict
         - countedLabel
+        - notHeldOut
     UnconfirmedImage:
       type: object
       properties:

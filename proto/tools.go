@@ -52,7 +52,7 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Verdict: FromVerdict(g.Verdict),
 		Score:   g.Score,
 		Values:  MapSlice(g.Values, FromValue),
-		Edges:   MapSlice(g.Edges, fromEdge),
+		Edges:   MapSlice(g.Edges, FromEdge),
 		Warning: g.Warning,
 		Cause:   FromProblem(g.Cause),
 		Cell:    cellOf(g.Name),

@@ -35,6 +35,9 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 	line := fmt.Sprintf("Missed %s, false calls %s",
 		change(before.GetMissed(), before.GetBad(), now.GetMissed(), now.GetBad()),
 		change(before.GetFalseCalls(), before.GetGood(), now.GetFalseCalls(), now.GetGood()))
+	if now.GetBad()+now.GetGood() == 0 && now.GetNotHeldOut() > 0 {
+		line = "Untested"
+	}
 	var notes []string
 	note := func(n int32, format string) {
 		if n > 0 {
@@ -43,6 +46,7 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 	}
 	note(now.GetFitted(), "limits set from %d of these images")
 	note(now.GetTaught(), "%d taught")
+	note(now.GetNotHeldOut(), "%d taught without a held-out result, and so not counted")
 	note(now.GetBadFromLine(), "%d bad from the line")
 	note(now.GetPending(), "%d not tested yet")
 	if len(notes) > 0 {

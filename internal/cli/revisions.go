@@ -15,8 +15,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// ProductReasonHelp describes the flag --reason of a command that changes a product.
+const ProductReasonHelp = "why the change is made (required once a station has run the product)"
+
 // ChangeFlags are the flags of commands that create a new revision of a configuration, such as a recipe.
 type ChangeFlags struct {
+	// OfProduct leaves it to the node to demand a reason, because a product that no station has run needs none.
+	OfProduct  bool
 	By, Reason string
 	Base       int32 // the revision that the change is based on, or 0 if not given
 }
@@ -25,14 +30,18 @@ type ChangeFlags struct {
 func (f *ChangeFlags) Register(cmd *cobra.Command, baseDefault string) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.By, "by", CurrentUser(), "your name (ignored if you use a credential)")
-	flags.StringVar(&f.Reason, "reason", "", "why the change is made (required)")
+	help := "why the change is made (required)"
+	if f.OfProduct {
+		help = ProductReasonHelp
+	}
+	flags.StringVar(&f.Reason, "reason", "", help)
 	flags.Int32Var(&f.Base, "base", 0, "the revision that the change is based on (default: "+baseDefault+")")
 }
 
 // Validate returns a usage error if the reason is missing or the base is negative.
 func (f *ChangeFlags) Validate() error {
 	switch {
-	case strings.TrimSpace(f.Reason) == "":
+	case strings.TrimSpace(f.Reason) == "" && !f.OfProduct:
 		return fmt.Errorf("%w: --reason is missing: say why the change is made", usage.Err)
 	case f.Base < 0:
 		return fmt.Errorf("%w: --base is %d: revisions count from 1", usage.Err, f.Base)

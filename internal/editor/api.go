@@ -181,11 +181,12 @@ func (s *Service) Answer(
 		if err != nil {
 			return nil, err
 		}
-		verdict, err := s.deps.CountedVerdict(judgedBy, it, j)
+		counted, err := s.deps.CountedVerdict(judgedBy, it, j)
 		if err != nil {
 			return nil, err
 		}
-		resp.CountedVerdict = assayv1.Verdict(verdict)
+		resp.CountedVerdict = assayv1.Verdict(counted.Verdict)
+		resp.NotHeldOut = counted.NotHeldOut
 		resp.CountedLabel = proto.EnumByName[assayv1.Truth](it.Kind.Truth())
 	}
 	if m.GetReadings() {

@@ -48,7 +48,7 @@ func (s handlers) fitSettings(
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.FitSettingsResponse, error) {
-		return s.trials.fit(ctx, edited, []byte(m.GetEdited().GetYaml()), images)
+		return s.trials.fit(ctx, edited, []byte(m.GetEdited().GetYaml()), images, m.GetKeepEdges())
 	})
 }
 
@@ -100,6 +100,7 @@ func (s *Service) fit(
 	edited draft.Request,
 	text []byte,
 	labelled []labelledImage,
+	keepEdges []string,
 ) (*assayv1.FitSettingsResponse, error) {
 	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)
 	if err != nil {
@@ -108,6 +109,9 @@ func (s *Service) fit(
 	checks, err := autolimit.ChecksOf(resolved.Recipe, text)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	}
+	for i, c := range checks {
+		checks[i].KeepsEdges = slices.Contains(keepEdges, c.Name)
 	}
 	resp := &assayv1.FitSettingsResponse{ShortIds: proto.MapSlice(labelled, labelledImage.shortID)}
 	if !slices.ContainsFunc(checks, autolimit.Check.CanFit) {
@@ -125,9 +129,11 @@ func (s *Service) fit(
 	}
 	err = s.atLowPriority(ctx, func() error {
 		choices, compared, err := autolimit.Fit(ctx, resolved.Recipe, checks, images)
-		resp.Tools = proto.MapSlice(choices, fromChoice)
+		for _, choice := range choices {
+			resp.Tools = append(resp.Tools, fromChoice(choice, images, indices))
+		}
 		if compared {
-			resp.Images = indices
+			resp.Images = slices.Sorted(slices.Values(indices))
 		}
 		return err
 	})
@@ -172,7 +178,6 @@ func (s *Service) inspectLabelled(
 			Results: j.Regions,
 		})
 	}
-	slices.Sort(indices)
 	return images, indices, nil
 }
 
@@ -219,7 +224,8 @@ func (s *Service) tryLabelled(
 	return j, f.View, err
 }
 
-func fromChoice(c autolimit.Choice) *assayv1.FittedSettings {
+// fromChoice converts a choice that was made on `images`, whose indices in the request are `indices`.
+func fromChoice(c autolimit.Choice, images []autolimit.Image, indices []int32) *assayv1.FittedSettings {
 	fromOutcome := func(o autolimit.Outcome) *assayv1.FitOutcome {
 		return &assayv1.FitOutcome{
 			UnmeasuredGood: proto.FromInt(o.UnmeasuredGood),
@@ -229,10 +235,20 @@ func fromChoice(c autolimit.Choice) *assayv1.FittedSettings {
 		}
 	}
 	patch, _ := json.Marshal(c.Patch) // The patch was decoded from JSON.
-	return &assayv1.FittedSettings{
+	m := &assayv1.FittedSettings{
 		Tool:   c.Tool,
 		Patch:  string(patch),
 		Before: fromOutcome(c.Before),
 		After:  fromOutcome(c.After),
 	}
+	if move := c.Move; move != nil {
+		m.Move = &assayv1.EdgeMove{
+			Image:  indices[move.Image],
+			Width:  proto.FromInt(images[move.Image].Facts.Width),
+			Height: proto.FromInt(images[move.Image].Facts.Height),
+			Before: proto.MapSlice(move.Before, proto.FromEdge),
+			After:  proto.MapSlice(move.After, proto.FromEdge),
+		}
+	}
+	return m
 }

@@ -50,8 +50,15 @@ type Deps struct {
 	CountedVerdict VerdictCounter
 }
 
-// VerdictCounter returns the verdict by which a collection's test would count an image, given its judgement by a recipe.
-type VerdictCounter func(*inspection.Recipe, inspection.TestItem, inspection.Judgement) (inspection.Verdict, error)
+// VerdictCounter returns how a collection's test would count an image, given its judgement by a recipe.
+type VerdictCounter func(*inspection.Recipe, inspection.TestItem, inspection.Judgement) (Counted, error)
+
+// Counted says how a collection's test counts an image.
+type Counted struct {
+	Verdict inspection.Verdict
+	// NotHeldOut is true if the image is left out, because a model has learned it and has no held-out result for it.
+	NotHeldOut bool
+}
 
 // Service lets the recipe editor test unsaved recipes. It is safe for concurrent use.
 type Service struct {

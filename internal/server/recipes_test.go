@@ -91,7 +91,7 @@ func TestRecipeChangesOverHTTP(t *testing.T) {
 		want       int
 	}{
 		{"", `{"yaml": "name: pcb", "by": "ann", "reason": "why"}`, 200},
-		{"", `{"yaml": "name: pcb", "by": "ann"}`, 400},
+		{"", `{"yaml": "name: pcb", "by": "ann"}`, 200}, // The catalog decides whether a reason is needed.
 		{"", `{"by": "ann", "reason": "why"}`, 400},
 		{"", `{"yaml": "name: pcb", "by": "ann", "reason": "why", "templates": [{"name": "../a.png"}]}`, 400},
 		{"/pcb/retire", `{"by": "ann", "reason": "why"}`, 400},

@@ -108,6 +108,9 @@ func (s *Service) trainAndStore(
 	trained.Training.Outliers = out.Outliers
 	trained.Training.MissedHeldOut = out.Comparison.GetMissedHeldOut()
 	req.removeAccepted(&trained.Training)
+	if err := recordCrops(&trained.Training, r, req.Name, out); err != nil {
+		return none, err
+	}
 	out.Model, err = s.install(ctx, inspection.Activation{
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),

@@ -165,7 +165,7 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	feed(slow, "hurried", 5*time.Second, func(h *assayv1.FrameHeader) { h.Budget = durationpb.New(time.Microsecond) })
 	feed(slow, "retried", time.Hour, func(h *assayv1.FrameHeader) { h.Attempt = 3 })
 	testutil.WriteFile(t, filepath.Join(slow.Config.Recipes.Dir, "draft.yaml"),
-		"name: draft\nmodel: mistyped\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {ignore: true}\n")
+		"name: draft\nmodel: mistyped\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {review_at: 1}\n")
 	disk.Fill()
 	feed(full, "top", time.Second, func(*assayv1.FrameHeader) { disk.Fill() })
 	feed(losing, "top", time.Hour, nil)

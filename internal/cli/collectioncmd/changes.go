@@ -203,8 +203,8 @@ func thresholdCommand(a *cli.App) *cobra.Command {
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Recipe = args[0]
-			if !cmd.Flags().Changed("review-at") || req.GetReason() == "" {
-				return fmt.Errorf("%w: give --review-at and --reason", usage.Err)
+			if !cmd.Flags().Changed("review-at") {
+				return fmt.Errorf("%w: give --review-at", usage.Err)
 			}
 			return callUntimed(a, cmd, "save the threshold", func(ctx context.Context, conn *grpc.ClientConn) error {
 				return saveThreshold(ctx, a, conn, req)
@@ -221,7 +221,7 @@ func thresholdCommand(a *cli.App) *cobra.Command {
 	)
 	flags.StringVar(&req.Class, "class", "", "the key of the class, if the recipe has several")
 	flags.StringVar(&req.Draft, "draft", "", "change this draft instead of the active version")
-	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
+	flags.StringVar(&req.Reason, "reason", "", cli.ProductReasonHelp)
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
 	registerBy(cmd, &req.By)
 	return cmd

@@ -51,7 +51,7 @@ type recipeFile struct {
 }
 
 func applyCommand(a *cli.App) *cobra.Command {
-	var flags cli.ChangeFlags
+	flags := cli.ChangeFlags{OfProduct: true}
 	var draft, override bool
 	var models []string
 	cmd := &cobra.Command{
@@ -69,9 +69,7 @@ func applyCommand(a *cli.App) *cobra.Command {
 		Example: "  assay recipes apply my-recipes/*.yaml --reason \"tighter limits for lot 7\"",
 		Args:    cli.Args(1, math.MaxInt, "at least one file"),
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			// Validate rejects a missing --reason or a negative --base. A draft needs no reason, so with --draft only a
-			// negative --base is an error.
-			if err := flags.Validate(); err != nil && (!draft || flags.Base < 0) {
+			if err := flags.Validate(); err != nil {
 				return err
 			}
 			if flags.Base != 0 && len(paths) > 1 {
@@ -153,12 +151,13 @@ func applyFile(a *cli.App, cmd *cobra.Command, f recipeFile, flags cli.ChangeFla
 		if a.JSON {
 			return a.PrintProto(resp)
 		}
+		printNotes(a, "Note", resp.GetNotes())
 		return a.PrintChange(resp.GetRevision(), resp.GetChanged())
 	})
 }
 
 func retireCommand(a *cli.App) *cobra.Command {
-	var flags cli.ChangeFlags
+	flags := cli.ChangeFlags{OfProduct: true}
 	var force bool
 	cmd := &cobra.Command{
 		Use:     "retire NAME",

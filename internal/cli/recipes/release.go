@@ -90,9 +90,6 @@ func releaseCommand(a *cli.App) *cobra.Command {
 		Example: "  assay recipes release 3f9a1c07be42 --reason \"fewer false calls on the new lot\"",
 		Args:    cli.Args(1, 1, "one draft"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := (&cli.ChangeFlags{Reason: req.GetReason()}).Validate(); err != nil {
-				return err
-			}
 			conn, err := a.Dial()
 			if err != nil {
 				return err
@@ -125,11 +122,17 @@ func releaseCommand(a *cli.App) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
-	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
+	flags.StringVar(&req.Reason, "reason", "", cli.ProductReasonHelp)
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
 	flags.StringArrayVar(&req.Accept, "accept", nil,
 		"accept that the draft newly misses the bad `IMAGE`, given by its name or id; repeat the flag for each image")
 	return cmd
+}
+
+func printNotes(a *cli.App, title string, notes []*assayv1.Problem) {
+	for _, note := range notes {
+		fmt.Fprintf(a.Out, "%s: %s\n", title, cli.OneLine(note.GetText()))
+	}
 }
 
 // PrintRelease says what the release of the draft with the given ID has changed.
@@ -145,9 +148,7 @@ func PrintRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) err
 	if len(resp.GetRecipes()) == 0 {
 		fmt.Fprintln(a.Out, cli.KeptThresholds)
 	}
-	for _, note := range resp.GetNotes() {
-		fmt.Fprintf(a.Out, "Note: %s\n", cli.OneLine(note.GetText()))
-	}
+	printNotes(a, "Note", resp.GetNotes())
 	for _, warning := range resp.GetWarnings() {
 		fmt.Fprintf(a.Out, "Warning: %s\n", cli.OneLine(warning))
 	}

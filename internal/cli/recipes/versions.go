@@ -84,9 +84,6 @@ func restoreCommand(a *cli.App) *cobra.Command {
 		Args: cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
-			if err := (&cli.ChangeFlags{Reason: req.GetReason()}).Validate(); err != nil {
-				return err
-			}
 			conn, err := a.Dial()
 			if err != nil {
 				return err
@@ -118,13 +115,14 @@ func restoreCommand(a *cli.App) *cobra.Command {
 				return a.PrintProto(resp)
 			}
 			fmt.Fprintf(a.Out, "The recipe and the models of release %d are active.\n", req.GetTo())
+			printNotes(a, "Warning", resp.GetNotes())
 			return a.PrintWarning(strings.Join(resp.GetWarnings(), "; "))
 		},
 	}
 	flags := cmd.Flags()
 	flags.Int32Var(&req.To, "to", 0, "the number of the release (default: the one before the latest)")
 	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
-	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
+	flags.StringVar(&req.Reason, "reason", "", cli.ProductReasonHelp)
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
 	return cmd
 }

@@ -62,6 +62,10 @@ func (c *Catalog) Amend(ctx context.Context, v draft.Version, a draft.Amendment)
 	if a.Model.Name != "" {
 		isReplaced := func(m inspection.ModelRef) bool { return m.Name == a.Model.Name }
 		refs = append(slices.DeleteFunc(refs, isReplaced), a.Model)
+		// The model belongs to this text of the recipe, so the draft must become stale if somebody edits the recipe.
+		if !slices.ContainsFunc(recipes, func(r draft.Recipe) bool { return r.Name == v.Source.Name }) {
+			recipes = append(recipes, v.Source)
+		}
 	}
 	if d, err = c.withData(ctx, draft.New(recipes, refs)); err != nil {
 		return d, err

@@ -159,7 +159,11 @@ func newFixture(t *testing.T, retireDelay time.Duration) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Catalog = New(Config{Node: "n", Dir: s.dir}, s.engine, nil, st, plant, log)
+	noModels, err := models.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Catalog = New(Config{Node: "n", Dir: s.dir}, s.engine, noModels, st, plant, log)
 	s.retireDelay = retireDelay
 	return s
 }

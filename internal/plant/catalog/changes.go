@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -24,7 +25,8 @@ func (c *Catalog) ApplyRecipe(
 		return active, false, err
 	}
 	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override, Accept: req.Accept}
-	added, err := c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: request})
+	request.OnNotes = req.OnNotes
+	added, err := c.release(ctx, releaseAttempt{draft: d, ReleaseRequest: request, subject: req.Subject})
 	if len(added) > 0 {
 		return added[0], true, nil
 	}
@@ -55,6 +57,11 @@ func (c *Catalog) RetireRecipe(
 			return active, false, fmt.Errorf("%w: station %s/%s has used recipe %q in the last %.0f minutes, "+
 				"and would stop: change over first, or force it",
 				inspection.ErrRefused, key.Line, key.Station, req.Name, inUseFor.Minutes())
+		}
+	}
+	if strings.TrimSpace(req.Reason) == "" {
+		if req.Reason, err = c.reasonBeforeFirstRun(ctx, req.Name); err != nil {
+			return active, false, err
 		}
 	}
 	change := recipe.Retirement(req.Name)

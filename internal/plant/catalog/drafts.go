@@ -62,11 +62,12 @@ func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.Gat
 	if err != nil || c.gate == nil {
 		return none, err
 	}
-	objections, err := c.otherBackgrounds(ctx, effects, false)
-	if err != nil || len(objections) > 0 {
-		return draft.GateResult{Objections: objections, Remedy: backgroundRemedy}, err
+	r := &releaseAttempt{draft: d}
+	pre, err := c.checkPreflight(ctx, r, effects)
+	if err != nil || len(pre.Objections) > 0 {
+		return pre.GateResult, err
 	}
-	result, err := c.gate.DryRun(ctx, d, c.toCheck(&releaseAttempt{draft: d}, effects))
+	result, err := c.gate.DryRun(ctx, d, c.toCheck(r, effects, pre))
 	if err != nil {
 		return none, err
 	}

@@ -123,8 +123,7 @@ func (c *Catalog) RestoreRelease(
 	}
 	target := all[to-1]
 	latest := all[base-1]
-	req.Reason = fmt.Sprintf("back to release %d: %s", to, req.Reason)
-	r := releaseAttempt{ReleaseRequest: req, rollback: true}
+	r := releaseAttempt{ReleaseRequest: req, rollback: true, subject: fmt.Sprintf("back to release %d: ", to)}
 	if to == base-1 {
 		// This also finds the other recipes that were released together with the model.
 		if err := c.undo(&r, latest.Change); err != nil {

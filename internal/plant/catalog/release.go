@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -39,6 +38,8 @@ type releaseAttempt struct {
 	draft draft.Draft
 	draft.ReleaseRequest
 	rollback bool // rollback is true for a return to any earlier state.
+	// subject is put before the reason in the audit log, as in "back to release 3: ".
+	subject string
 	// undoes is nil unless a rollback undoes just the latest release.
 	undoes *undoneRelease
 	// waits, if not nil, is called when the release is about to block for a long time. That happens before the draft is
@@ -65,19 +66,19 @@ func (r *releaseAttempt) activates(ref inspection.ModelRef) bool {
 	return base.To != ref.Version || base.Digest != ref.Digest
 }
 
-// answersForRisks reports whether release r must be blocked if the named recipe has unsafe tool settings. It is true if
+// answersForRisks reports whether release r must be blocked if the recipe of e has unsafe tool settings. It is true if
 // r edits that recipe, except for:
 //   - a rollback, which is urgent;
 //   - the first revision loaded from a file, without which the line would have no recipe.
 //
 // The node's status warns about unsafe settings either way.
-func (r *releaseAttempt) answersForRisks(recipe string) bool {
-	if r.rollback {
+func (r *releaseAttempt) answersForRisks(e draft.Effect) bool {
+	if r.rollback || e.Draft.Recipe.Digest == e.Active.Recipe.Ref().Digest {
 		return false
 	}
 	return slices.ContainsFunc(r.draft.Recipes, func(proposed draft.Recipe) bool {
 		firstFromFile := r.Unattended && proposed.Base == 0
-		return proposed.Name == recipe && !firstFromFile
+		return proposed.Name == e.Draft.Recipe.Name && !firstFromFile
 	})
 }
 
@@ -119,6 +120,9 @@ func (c *Catalog) release(ctx context.Context, r releaseAttempt) (_ []inspection
 	if err := c.begin(ctx, &r); err != nil {
 		return nil, err
 	}
+	if err := c.ensureReason(ctx, &r); err != nil {
+		return nil, err
+	}
 	// Reject a stale change early, before any model is loaded.
 	if changes, err := c.changes(&r); err != nil || len(changes) == 0 && len(r.draft.Models) == 0 {
 		return nil, err
@@ -152,12 +156,9 @@ func (c *Catalog) release(ctx context.Context, r releaseAttempt) (_ []inspection
 	return added, nil
 }
 
-// begin prepares to put a change into production. It validates the request, fills in r, and fetches the template images
-// and model files that the change needs.
+// begin prepares to put a change into production. It fills in r, and fetches the template images and model files that
+// the change needs.
 func (c *Catalog) begin(ctx context.Context, r *releaseAttempt) (err error) {
-	if r.Override && strings.TrimSpace(r.Reason) == "" {
-		return fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
-	}
 	if r.draft, err = c.withData(ctx, r.draft); err != nil {
 		return err
 	}
@@ -263,17 +264,20 @@ func (c *Catalog) prepareDraft(
 // toCheck returns the recipe changes that the release gate must check. A recipe needs no check if it is unchanged, or
 // if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, because
 // the reason for that rollback may have been an escape, but it is exempt from the recipe's ReleaseRule.
-func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect) (checked []draft.Effect) {
+func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect, pre preflight) (checked []draft.Effect) {
 	for _, e := range effects {
 		returns := c.restores(r, e)
 		if returns {
 			e.Rule = nil
 			e.Drops = nil
 		}
-		if r.answersForRisks(e.Draft.Recipe.Name) {
+		if r.answersForRisks(e) {
 			e.Edited = true
-			e.Risks = e.Draft.Recipe.Risks()
+			e.Risks = slices.DeleteFunc(e.Draft.Recipe.Risks(), func(p inspection.Problem) bool {
+				return !e.Draft.Recipe.Tools[p.Params["tool"]].Outdated.IsZero() // The preflight check covers these.
+			})
 		}
+		e.BlindModels = pre.blind[e.Draft.Recipe.Name]
 		if !e.Draft.Same(e.Active) && (!returns || r.undoes.Rollback) {
 			checked = append(checked, e)
 		}
@@ -288,12 +292,16 @@ func (c *Catalog) consult(
 	r *releaseAttempt,
 	effects []draft.Effect,
 ) (none draft.GateResult, _ error) {
-	if err := c.refuseOtherBackgrounds(ctx, r, effects); err != nil || c.gate == nil {
-		return none, err
+	pre, err := c.checkPreflight(ctx, r, effects)
+	if err == nil && len(pre.Objections) > 0 {
+		err = c.refusePreflight(ctx, r, pre)
 	}
-	effects = c.toCheck(r, effects)
+	if err != nil || c.gate == nil {
+		return pre.GateResult, err
+	}
+	effects = c.toCheck(r, effects, pre)
 	if applies, err := c.gate.Applies(ctx, effects); err != nil || !applies {
-		return none, err
+		return pre.GateResult, err
 	}
 	r.beginWaiting()
 	// gate.Check is slow. Give up our turn first, so that other model activations, such as an urgent rollback, need not
@@ -308,6 +316,7 @@ func (c *Catalog) consult(
 		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", refused.Why())
 		err = cmp.Or(c.store.RefuseDraft(ctx, refused), err)
 	}
+	result.Notes = append(result.Notes, pre.Notes...)
 	return result, err
 }
 

@@ -26,7 +26,7 @@ type fakeGate struct {
 
 func (g *fakeGate) Applies(_ context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
-		if e.Rule != nil || g.defects {
+		if e.Rule != nil || g.defects || len(e.BlindModels) > 0 {
 			return true, nil
 		}
 	}
@@ -47,10 +47,11 @@ func (g *fakeGate) Check(
 		g.during(ctx, n)
 	}
 	if !a.Override {
+		objections := append([]string{"no"}, inspection.ProblemTexts(effects[0].BlindModels)...)
 		return draft.GateResult{}, &draft.GateError{
 			Draft:      d.ID,
-			Objections: []string{"no"},
-			Summaries:  []string{"no"},
+			Objections: objections,
+			Summaries:  objections,
 			Remedy:     "ask",
 		}
 	}

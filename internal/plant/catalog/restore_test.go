@@ -41,7 +41,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 				}
 				plant, err := revisions.Open(t.Context(), db, filepath.Join(dir, "revisions"), s.log)
 				s.must(err)
-				s.Catalog = New(s.cfg, s.engine, nil, st, plant, s.log)
+				s.Catalog = New(s.cfg, s.engine, s.models, st, plant, s.log)
 				s.SetGate(s.gate)
 				defer s.start()()
 				during()
@@ -85,7 +85,7 @@ func TestFileThatAnotherNodeRefusedStaysADraft(t *testing.T) {
 		s.must(st.AppendAudit(t.Context(), restored...))
 		for _, budget := range []string{"1s", "20s"} {
 			s.write(budget)
-			s.Catalog = New(s.cfg, s.engine, nil, st, plant, s.log)
+			s.Catalog = New(s.cfg, s.engine, s.models, st, plant, s.log)
 			s.SetGate(s.gate)
 			before := s.history()
 			stop := s.start()

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -122,6 +123,10 @@ func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 	}
 	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings(),
 		entry.recipe.EjectWarnings())
+	blind := c.blindModels(draft.ResolvedRecipe{Recipe: entry.recipe, Model: entry.model})
+	for _, p := range withoutKnownTools(blind, nil) {
+		warnings = append(warnings, p.Prefixed("the recipe "))
+	}
 	for i, warning := range warnings {
 		warnings[i] = warning.With("recipe", entry.recipe.Name)
 	}

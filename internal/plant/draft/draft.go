@@ -139,6 +139,9 @@ type Effect struct {
 	// Risks lists unsafe settings that block the draft's release; see inspection.Recipe.Risks. It is set only when a
 	// draft is being checked for release.
 	Risks []inspection.Problem
+	// BlindModels describes the models that could stop a part before the change, or are new, and that can stop no part
+	// after it. It is set only when a draft is being checked for release.
+	BlindModels []inspection.Problem
 	// Edited is true if the draft changes the recipe itself, other than by a rollback. The field is set only when the
 	// draft is checked for release.
 	Edited bool
@@ -146,6 +149,7 @@ type Effect struct {
 
 // ReleaseRequest is a request to put a draft into production.
 type ReleaseRequest struct {
+	// Reason may be empty if no station has run the affected recipes, unless Override or Accept is set.
 	By, Reason string
 	// Override makes the draft active even if it fails the release checks. Only an admin may override a ReleaseRule.
 	Override bool
@@ -184,8 +188,10 @@ const (
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
 	ObjectionMislabelled       ObjectionCause = "mislabelled"
 	ObjectionTeachingWarning   ObjectionCause = "teaching_warning"
-	// ObjectionOtherPreprocessing is the only objection that nobody can override.
+
+	// Nobody can override these two objections.
 	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
+	ObjectionOutdatedTool       ObjectionCause = "outdated_tool"
 )
 
 // Objection is one reason why a draft may not become active.

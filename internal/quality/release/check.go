@@ -127,6 +127,9 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 	for _, risk := range e.Risks {
 		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, risk.Prefixed("has the unsafe "))
 	}
+	for _, p := range e.BlindModels {
+		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, p)
+	}
 	if e.Rule != nil && c.release.Unattended {
 		p := inspection.Problemf("GATE_NEEDS_PERSON",
 			"has a release rule, so a person must release the change")

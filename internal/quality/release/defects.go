@@ -23,8 +23,8 @@ type losses struct {
 	passed lostImages // passed lists the defective images that pass only with the edited recipe.
 	// dropped lists the images on which the edited recipe misses a marked defect, but still reports some other defect.
 	dropped lostImages
-	// otherReason is like dropped, but for the images that are only labelled bad as a whole. Nobody has said whether the
-	// fault that the active recipe reports is the real one.
+	// otherReason lists the images that are only labelled bad as a whole, and that the edited recipe stops for another
+	// fault of the part than the active recipe does. Nobody has said which fault is the real one, so this is no loss.
 	otherReason lostImages
 	// refused lists the images on which the active recipe finds a defect, but the edited recipe gives UNDETERMINED.
 	refused  lostImages
@@ -103,12 +103,19 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	case refuses(im.Draft):
 		l.refused = append(l.refused, lost)
 	case slices.ContainsFunc(confirmed, dropped), dropsCharacteristic(im, confirmed):
-		if isMarked {
+		if isMarked || !findsFaultOfPart(im) {
 			l.dropped = append(l.dropped, lost)
 		} else {
 			l.otherReason = append(l.otherReason, lost)
 		}
 	}
+}
+
+// findsFaultOfPart reports whether the draft stops an image for a fault that it has seen on the part. An unread code, an
+// object at the border and an image that breaks its limits do not count, because the next bad part will pass without
+// them.
+func findsFaultOfPart(im replay.ReplayImage) bool {
+	return im.Draft.Source != inspection.SourceRule && len(im.KnownDefect().Finds(im.Draft)) > 0
 }
 
 // dropsCharacteristic reports whether the draft recipe misses a fault that the active recipe finds, such as a wrong
@@ -195,12 +202,10 @@ func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.Relea
 	// The rule's limit is checked before any image is accepted, so that a consent cannot get a draft under the limit.
 	// A marked defect that is no longer found is an escape, even if something else still stops its image.
 	breaksRule := rule != nil && len(l.passed)+len(l.dropped) > rule.MaxEscapes
-	acceptable := []*lostImages{&l.otherReason}
 	if !breaksRule {
-		acceptable = append(acceptable, &l.passed, &l.dropped)
+		c.recordAccepted(accept(c.release.Accept, &l.passed, &l.dropped))
 	}
-	c.recordAccepted(accept(c.release.Accept, acceptable...))
-	c.lost += len(l.passed) + len(l.dropped) + len(l.otherReason)
+	c.lost += len(l.passed) + len(l.dropped)
 
 	// The text of p is the verb of the sentence, and the defects are its object.
 	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, images lostImages, note string) {
@@ -226,12 +231,13 @@ func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.Relea
 	object(severity, draft.ObjectionCallsElsewhere, drops, l.dropped,
 		" on a part without the image's other defects")
 	if n := len(l.otherReason); n > 0 {
-		p := inspection.Problemf("GATE_OTHER_REASON", "still stops some bad images (%d), but no longer reports a "+
-			"fault that the active revision reports there, and nobody has marked which fault is the real one", n)
-		o := c.object(passesDefects, draft.ObjectionCallsElsewhere, evidence{r, n}, p)
-		o.Items = l.otherReason.ids()
-		o.ItemNames = l.otherReason.names()
-		o.Text += " (" + firstNames(o.ItemNames) + ")"
+		names := firstNames(l.otherReason.names())
+		p := inspection.Problemf("GATE_OTHER_REASON", "stops some bad images for another fault than before (%d: %s), "+
+			"and nobody has marked which fault is the real one, see 'assay replay show %s'", n, names, r.ID).
+			With("count", n).
+			With("test_set", r.TestSet).
+			With("items", strings.Join(l.otherReason.ids()[:min(n, maxNamed)], " "))
+		c.notes = append(c.notes, c.about(p))
 	}
 	refused := inspection.Problemf("GATE_REFUSES_IMAGES", "would no longer find")
 	object(passesDefects, draft.ObjectionRefusesImages, refused, l.refused, ", because it refuses the image")

@@ -2,7 +2,6 @@ package release
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -66,35 +65,41 @@ func TestOneValueDoesNotStandInForAnother(t *testing.T) {
 	}
 }
 
-func TestOnlyAMarkedDefectIsCalledConfirmed(t *testing.T) {
-	failing := func(value string) *inspection.Judgement {
-		d := inspection.Defect{Called: true, Box: confirmed, Value: &inspection.Value{Name: value}}
-		return &inspection.Judgement{Verdict: inspection.Fail, Defects: []inspection.Defect{d}}
+func TestOnlyALossNeedsConsent(t *testing.T) {
+	failing := func(d inspection.Defect, source inspection.Source) *inspection.Judgement {
+		d.Called = true
+		d.Box = confirmed
+		return &inspection.Judgement{Verdict: inspection.Fail, Source: source, Defects: []inspection.Defect{d}}
 	}
+	value := func(name string) inspection.Defect { return inspection.Defect{Value: &inspection.Value{Name: name}} }
+	ofClass := func(class string) *inspection.Judgement {
+		return failing(inspection.Defect{Class: class}, inspection.SourceModel)
+	}
+	area := failing(value("area"), inspection.SourceModel)
 	for name, c := range map[string]struct {
 		boxes   []inspection.Box
 		decided []inspection.Characteristic
-		want    inspection.ProblemCode
+		draft   *inspection.Judgement
+		isLoss  bool
 	}{
-		"only a label":      {nil, nil, "GATE_OTHER_REASON"},
-		"a box":             {[]inspection.Box{confirmed}, nil, "GATE_CALLS_ELSEWHERE"},
-		"a confirmed value": {nil, []inspection.Characteristic{{Value: "level"}}, "GATE_CALLS_ELSEWHERE"},
+		"only a label":            {nil, nil, area, false},
+		"a box":                   {[]inspection.Box{confirmed}, nil, area, true},
+		"a confirmed value":       {nil, []inspection.Characteristic{{Value: "level"}}, area, true},
+		"an unread code":          {nil, nil, ofClass(inspection.ClassCodeUnread), true},
+		"an object at the border": {nil, nil, ofClass(inspection.ClassObjectAtBorder), true},
+		"an image limit":          {nil, nil, failing(value("area"), inspection.SourceRule), true},
 	} {
-		im := replay.ReplayImage{Item: "a", Truth: inspection.TruthDefective}
-		im.Baseline = failing("level")
-		im.Draft = failing("area")
+		im := replay.ReplayImage{Item: "a", Truth: inspection.TruthDefective, Draft: c.draft}
+		im.Baseline = failing(value("level"), inspection.SourceModel)
 		im.Decided.Confirmed = c.decided
 		var l losses
 		l.add(im, c.boxes)
 		var gate check
 		gate.objectToLosses(l, replay.Replay{}, nil)
-		if len(gate.objections) != 1 {
-			t.Fatalf("%s: got %+v, want one objection", name, gate.objections)
-		}
-		o := gate.objections[0]
-		saysConfirmed := strings.Contains(o.Text, "confirmed defect")
-		if o.Code != c.want || saysConfirmed != (c.want == "GATE_CALLS_ELSEWHERE") || len(o.Items) != 1 {
-			t.Errorf("%s: got %+v, want %s with its image", name, o, c.want)
+		objects := len(gate.objections) == 1 && len(gate.objections[0].Items) == 1 && len(gate.notes) == 0
+		notes := len(gate.objections) == 0 && len(gate.notes) == 1 && gate.notes[0].Code == "GATE_OTHER_REASON"
+		if objects != c.isLoss || notes == c.isLoss {
+			t.Errorf("%s: got the objections %+v and the notes %+v", name, gate.objections, gate.notes)
 		}
 	}
 }

@@ -73,14 +73,14 @@ func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) 
 }
 
 // Applies reports whether a change needs to go through Check. That is the case if any affected recipe:
-//   - has a release rule or an unsafe tool
+//   - has a release rule, an unsafe tool, or a model that can stop no part
 //   - gets new camera settings
 //   - would stop a camera from passing parts
 //   - gets a model that has learned images which it must not learn, or about which teaching has warned
 //   - has confirmed defects or labelled classes on which the change can be tested
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
-		if e.Rule != nil || len(e.Risks) > 0 || len(viewsWithNewSettings(e)) > 0 {
+		if e.Rule != nil || len(e.Risks)+len(e.BlindModels) > 0 || len(viewsWithNewSettings(e)) > 0 {
 			return true, nil
 		}
 		if len(g.labels.UnacceptedWarnings(e)) > 0 {

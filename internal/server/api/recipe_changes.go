@@ -173,12 +173,16 @@ func (u *RecipeUpload) Add(m *assayv1.ApplyRecipeRequest) error {
 
 func (s *RecipeService) apply(ctx context.Context, c inspection.RecipeChange) (*assayv1.ApplyRecipeResponse, error) {
 	c.By = AuthorName(ctx, c.By)
-	if err := ValidateChange(c.By, c.Reason); err != nil {
+	if err := ValidateAuthor(c.By, c.Reason); err != nil {
 		return nil, err
 	}
 	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.ApplyRecipeResponse, error) {
+		resp := &assayv1.ApplyRecipeResponse{}
+		c.OnNotes = func(notes []inspection.Problem) { resp.Notes = proto.MapSlice(notes, proto.FromProblem) }
 		active, changed, err := s.Catalog.ApplyRecipe(ctx, c)
-		return &assayv1.ApplyRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
+		resp.Revision = s.Behind.revision(ctx, active)
+		resp.Changed = changed
+		return resp, err
 	})
 }
 
@@ -204,7 +208,7 @@ func (s *RecipeService) RetireRecipe(
 	if r.Base < 1 {
 		return nil, fmt.Errorf("%w: base is %d: give the number of the active revision", inspection.ErrInvalid, r.Base)
 	}
-	if err := errors.Join(ValidateName(r.Name, ""), ValidateChange(r.By, r.Reason)); err != nil {
+	if err := errors.Join(ValidateName(r.Name, ""), ValidateAuthor(r.By, r.Reason)); err != nil {
 		return nil, err
 	}
 	active, changed, err := s.Catalog.RetireRecipe(ctx, r, m.GetForce())

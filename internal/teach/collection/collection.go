@@ -50,6 +50,8 @@ type image struct {
 	verdict inspection.Verdict // verdict is what the recipe makes of the image, with all of its defects.
 	source  thresholds.Source
 	heldOut []inspection.Defect
+	// answers has a classifier's held-out class for each region or object of the image that the classifier has learned.
+	answers []inspection.Defect
 	// relabelled is true if a model has learned the image with another label than it has now.
 	relabelled bool
 	fitted     bool               // fitted is true if the image has chosen settings or limits of the version.
@@ -188,6 +190,7 @@ func (r *result) score(kept replay.Scores) {
 			if isBad && scorer.Score(im.item.Frame.View, *j, nil).Verdict == inspection.Pass {
 				im.heldOut = nil
 			}
+			j := new(im.withHeldOutAnswers(r.version.Recipe, *j))
 			atStation := scorer.Score(im.item.Frame.View, *j, im.heldOut)
 			im.verdict = atStation.Verdict
 			im.marks = scorer.Marks(atStation)

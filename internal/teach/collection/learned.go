@@ -2,6 +2,7 @@ package collection
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -21,6 +22,8 @@ type learnedCrop struct {
 	parts   string         // parts is the digest of the boxes with which a detector of parts has learned the image.
 	object  inspection.Box // object is the box of the object that the crop shows. It is zero for a whole region.
 	class   int            // class is the number of the class with which a classifier has learned the crop, or else 0.
+	// answer is a classifier's held-out class, which may be inspection.ClassUnsure. It is empty like heldOut's score.
+	answer string
 }
 
 // learnedCrops returns the training images of the version's models, by their teach.TrainingKeys.
@@ -46,6 +49,9 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 			}
 			if tool == "" || toolOf[im.Region] == tool {
 				crop.heldOut.Score = im.HeldOutScore
+				if r.version.Recipe.Tool(tool).Classifier != nil {
+					crop.answer = im.HeldOutClass
+				}
 			}
 			for _, key := range teach.TrainingKeys(im) {
 				learned[key] = append(learned[key], crop)
@@ -57,7 +63,8 @@ func (r result) learnedCrops() map[string][]learnedCrop {
 
 // setSource decides where the image's score comes from. A held-out score applies only while the image has the label
 // with which it was taught. For example, the line passes a bad part that the model has learned as good, however high
-// that part's held-out score is.
+// that part's held-out score is. An image counts as held out only if each model that has learned
+// its label has such a result.
 func (im *image) setSource(learned map[string][]learnedCrop) {
 	it := im.item
 	im.source = thresholds.SourceChosen
@@ -79,20 +86,28 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 	}
 	// A detector of parts has learned the image as neither good nor bad, and has no held-out score.
 	crops = slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.parts != "" })
-	crops = slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.class != 0 })
+	scored := slices.DeleteFunc(slices.Clone(crops), func(c learnedCrop) bool { return c.class != 0 })
 	if it.Kind == inspection.TestUndecided {
 		// A frame that was collected with the same bytes as a taught file has never had a label.
-		im.relabelled = len(learned[it.ID]) > 0 && len(crops) > 0
+		im.relabelled = len(learned[it.ID]) > 0 && len(scored) > 0
 		return
 	}
-	if im.relabelled = im.contradicts(crops); im.relabelled {
+	if im.relabelled = im.contradicts(scored); im.relabelled {
 		return
 	}
+	isHeldOut := map[string]bool{} // by tool
 	for _, crop := range crops {
-		if crop.heldOut.Score > 0 && im.findObject(&crop) {
+		hasResult := (crop.answer != "" || crop.class == 0 && crop.heldOut.Score > 0) && im.findObject(&crop)
+		isHeldOut[crop.heldOut.Tool] = isHeldOut[crop.heldOut.Tool] || hasResult
+		if hasResult && crop.answer != "" {
+			crop.heldOut.Class = crop.answer
+			im.answers = append(im.answers, crop.heldOut)
+		} else if hasResult {
 			im.heldOut = append(im.heldOut, crop.heldOut)
-			im.source = thresholds.SourceHeldOut
 		}
+	}
+	if len(crops) > 0 && !slices.Contains(slices.Collect(maps.Values(isHeldOut)), false) {
+		im.source = thresholds.SourceHeldOut
 	}
 }
 

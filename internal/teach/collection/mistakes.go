@@ -25,6 +25,10 @@ func (r result) mistakes() *assayv1.Mistakes {
 		if im.kept.Draft == nil {
 			continue
 		}
+		if im.isNotHeldOut() {
+			m.NotHeldOut++
+			continue
+		}
 		passes := im.Verdict == inspection.Pass
 		if label == inspection.TruthGood {
 			m.Good++
@@ -50,23 +54,29 @@ func (r result) mistakes() *assayv1.Mistakes {
 	return m
 }
 
+// isNotHeldOut reports whether the image proves nothing, because a model has learned its part, has no held-out result for
+// it, and judges it rightly.
+func (im image) isNotHeldOut() bool {
+	return im.source == thresholds.SourceLearned && im.outcome() == assayv1.TestOutcome_TEST_OUTCOME_CORRECT
+}
+
 // CountedVerdict returns a function that gives the verdict by which a collection's test would count an image, if a
 // recipe gives that image a certain judgement. The editor uses it, so that its counts for an unsaved recipe are those
 // of the draft that it would save.
 func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
-	return func(r *inspection.Recipe, it inspection.TestItem, j inspection.Judgement) (_ inspection.Verdict, err error) {
+	return func(r *inspection.Recipe, it inspection.TestItem, j inspection.Judgement) (c editor.Counted, err error) {
 		if j.Verdict == inspection.Undetermined {
-			return j.Verdict, nil
+			return editor.Counted{Verdict: j.Verdict}, nil
 		}
 		one := result{images: []image{{item: it}}}
 		one.version.ResolvedRecipe = draft.ResolvedRecipe{Recipe: r, Model: j.Model}
 		if one.taught, err = (Deps{Models: repo}).taughtModels(one.version); err != nil {
-			return inspection.Undetermined, err
+			return c, err
 		}
 		judged := replay.ImageOfItem(it)
 		judged.State = replay.ImageSame
 		judged.Draft = &j
 		one.score(replay.Scores{Images: map[string]replay.ReplayImage{it.ID: judged}})
-		return one.images[0].Verdict, nil
+		return editor.Counted{Verdict: one.images[0].Verdict, NotHeldOut: one.images[0].isNotHeldOut()}, nil
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -54,8 +56,62 @@ func TestCountedVerdictGivesNoCreditForAnotherFault(t *testing.T) {
 	for value, want := range map[string]inspection.Verdict{"deviation": inspection.Fail, "diameter": inspection.Pass} {
 		it := inspection.TestItem{ID: "a", Kind: inspection.TestDefect}
 		it.Decided.Confirmed = []inspection.Characteristic{{Value: value}}
-		if got, err := CountedVerdict(nil)(r, it, j); got != want || err != nil {
+		if got, err := CountedVerdict(nil)(r, it, j); got.Verdict != want || err != nil {
 			t.Errorf("with the confirmed value %s: got %v, %v; want %v", value, got, err, want)
+		}
+	}
+}
+
+func TestTaughtImageCountsOnlyByItsHeldOutResult(t *testing.T) {
+	const text = `{name: p, budget: 1s, image: {size: [9, 9]}, regions: [{name: cap, tool: t, box: [0, 0, 9, 9]}],
+		tools: {t: {model: m, sort: [{name: red, number: 1, pass: true}, {name: torn, number: 2, pass: false}]}}}`
+	sorting, err := recipe.Parse("", []byte(text), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		class, heldOut string
+		want           *assayv1.Mistakes
+	}{
+		"a clear answer":         {"red", "red", &assayv1.Mistakes{Good: 1, Taught: 1}},
+		"unsure of a good part":  {"red", "unsure", &assayv1.Mistakes{Good: 1, FalseCalls: 1, Taught: 1}},
+		"unsure of a bad part":   {"torn", "unsure", &assayv1.Mistakes{Bad: 1, Taught: 1}},
+		"a bad part is held red": {"torn", "red", &assayv1.Mistakes{Bad: 1, Missed: 1, Taught: 1}},
+		"nothing was held out":   {"red", "", &assayv1.Mistakes{NotHeldOut: 1}},
+	} {
+		// The model has learned the image, so a station gives the image its label.
+		class, _ := sorting.Tools["t"].Classifier.ByName(c.class)
+		answer := inspection.Observation{
+			Completed: true,
+			Sorted:    inspection.SortAnswer{Number: class.Number, Clear: true},
+		}
+		facts := &inspection.ImageFacts{Width: 9, Height: 9}
+		o := inspection.Observation{
+			Completed: true,
+			Facts:     facts,
+			Regions:   map[string]inspection.Observation{"cap": answer},
+		}
+		ruling := sorting.Judge(o)
+		j := inspection.Judgement{Verdict: ruling.Verdict, Source: ruling.Source, Recipe: sorting.Ref(), Facts: facts}
+		j.Defects = ruling.Defects
+		j.Regions = ruling.Regions
+
+		it := inspection.TestItem{ID: "a", Result: "a", Kind: inspection.TestDefect}
+		if class.Pass {
+			it.Kind = inspection.TestGood
+		}
+		m := &models.Model{}
+		m.Manifest.Training.Images = []models.TrainingImage{
+			{Result: "a", Region: "cap", Class: c.class, HeldOutClass: c.heldOut, Bad: !class.Pass},
+		}
+		r := result{images: []image{{item: it}}, taught: map[string]*models.Model{"t": m}}
+		r.version.Recipe = sorting
+		kept := replay.ImageOfItem(it)
+		kept.State = replay.ImageSame
+		kept.Draft = &j
+		r.score(replay.Scores{Images: map[string]replay.ReplayImage{"a": kept}})
+		if got := r.mistakes(); !proto.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

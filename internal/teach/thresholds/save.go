@@ -46,7 +46,8 @@ func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
 		return out, err
 	}
 	if c.Draft != "" {
-		d, err := s.deps.Drafts.Amend(ctx, v, draft.Amendment{YAML: edited, By: c.By, Reason: what + ": " + c.Reason})
+		reason := strings.TrimSuffix(what+": "+strings.TrimSpace(c.Reason), ": ")
+		d, err := s.deps.Drafts.Amend(ctx, v, draft.Amendment{YAML: edited, By: c.By, Reason: reason})
 		out.Draft = d.ID
 		return out, err
 	}
@@ -55,7 +56,8 @@ func (s *Service) Save(ctx context.Context, c Change) (out Saved, _ error) {
 		Templates: recipe.Templates(v.Recipe),
 		Base:      v.Recipe.Revision,
 		By:        c.By,
-		Reason:    what + ": " + c.Reason,
+		Subject:   what + ": ",
+		Reason:    c.Reason,
 		Override:  c.Override,
 		Accept:    c.Accept,
 	})
@@ -80,8 +82,8 @@ func (s *Service) learningSetsThreshold(v draft.Version, class string) bool {
 // versionToEdit returns the version that c changes, if that is the version which c's author saw.
 func (s *Service) versionToEdit(ctx context.Context, c Change) (v draft.Version, err error) {
 	switch {
-	case strings.TrimSpace(c.By) == "" || strings.TrimSpace(c.Reason) == "" || c.Digest == "":
-		err = fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why",
+	case strings.TrimSpace(c.By) == "" || c.Digest == "":
+		err = fmt.Errorf("%w: by or digest is empty: say who changes which revision",
 			inspection.ErrInvalid)
 	case draft.IsID(c.Draft):
 		v, err = s.deps.Drafts.Version(ctx, c.Recipe, c.Draft)

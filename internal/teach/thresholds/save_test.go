@@ -16,7 +16,7 @@ func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
 	}{
 		"valid":        {func(*Change) {}, nil, 3},
 		"dry run":      {func(c *Change) { c.DryRun = true }, nil, 0},
-		"no reason":    {func(c *Change) { c.Reason = " " }, inspection.ErrInvalid, 0},
+		"no author":    {func(c *Change) { c.By = " " }, inspection.ErrInvalid, 0},
 		"old revision": {func(c *Change) { c.Digest = "old" }, inspection.ErrStale, 0},
 		"old model":    {func(c *Change) { c.ModelDigest = "old" }, inspection.ErrStale, 0},
 		"odd layout":   {func(c *Change) { c.Class = "b" }, inspection.ErrRefused, 0},
@@ -39,7 +39,7 @@ func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
 		}
 		for _, got := range l.applied {
 			if !strings.HasSuffix(string(got.YAML), "a: {review_at: 0.4, reject_at: 0.6} # mine\n") || got.By != "李娜" ||
-				got.Reason != "set a to {review_at: 0.4, reject_at: 0.6} (was {review_at: 0.5}): seen" {
+				got.Subject+got.Reason != "set a to {review_at: 0.4, reject_at: 0.6} (was {review_at: 0.5}): seen" {
 				t.Errorf("%s: got %s by %s: %s", what, got.YAML, got.By, got.Reason)
 			}
 		}

@@ -520,7 +520,11 @@ type Mistakes struct {
 	// The number of counted images whose part a model was taught from.
 	Taught int32 `protobuf:"varint,7,opt,name=taught,proto3" json:"taught,omitempty"`
 	// The number of counted bad images that come from production. They are mostly the defects that are easy to find.
-	BadFromLine   int32 `protobuf:"varint,8,opt,name=bad_from_line,json=badFromLine,proto3" json:"bad_from_line,omitempty"`
+	BadFromLine int32 `protobuf:"varint,8,opt,name=bad_from_line,json=badFromLine,proto3" json:"bad_from_line,omitempty"`
+	// The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no
+	// held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that
+	// it judges wrongly even so is counted.
+	NotHeldOut    int32 `protobuf:"varint,20,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -607,6 +611,13 @@ func (x *Mistakes) GetTaught() int32 {
 func (x *Mistakes) GetBadFromLine() int32 {
 	if x != nil {
 		return x.BadFromLine
+	}
+	return 0
+}
+
+func (x *Mistakes) GetNotHeldOut() int32 {
+	if x != nil {
+		return x.NotHeldOut
 	}
 	return 0
 }
@@ -2813,7 +2824,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf9\x01\n" +
 	"\bMistakes\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\x05R\x03bad\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x12\n" +
@@ -2823,7 +2834,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\apending\x18\x05 \x01(\x05R\apending\x12\x16\n" +
 	"\x06fitted\x18\x06 \x01(\x05R\x06fitted\x12\x16\n" +
 	"\x06taught\x18\a \x01(\x05R\x06taught\x12\"\n" +
-	"\rbad_from_line\x18\b \x01(\x05R\vbadFromLine\"\x95\x01\n" +
+	"\rbad_from_line\x18\b \x01(\x05R\vbadFromLine\x12 \n" +
+	"\fnot_held_out\x18\x14 \x01(\x05R\n" +
+	"notHeldOut\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +

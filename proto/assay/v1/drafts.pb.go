@@ -119,6 +119,9 @@ const (
 	// The recipe would prepare its images for a model in another way than that model was taught with. Nobody can
 	// override this objection.
 	ObjectionCause_OBJECTION_CAUSE_OTHER_PREPROCESSING ObjectionCause = 41
+	// The recipe has a tool that was made for a method which no longer exists, so no part would pass. Nobody can override
+	// this objection.
+	ObjectionCause_OBJECTION_CAUSE_OUTDATED_TOOL ObjectionCause = 42
 	// A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
 	ObjectionCause_OBJECTION_CAUSE_MISLABELLED ObjectionCause = 60
 	// Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version
@@ -148,6 +151,7 @@ var (
 		20: "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE",
 		40: "OBJECTION_CAUSE_CHANGES_CLASSES",
 		41: "OBJECTION_CAUSE_OTHER_PREPROCESSING",
+		42: "OBJECTION_CAUSE_OUTDATED_TOOL",
 		60: "OBJECTION_CAUSE_MISLABELLED",
 		70: "OBJECTION_CAUSE_TEACHING_WARNING",
 	}
@@ -171,6 +175,7 @@ var (
 		"OBJECTION_CAUSE_CAMERA_NOT_SETTABLE": 20,
 		"OBJECTION_CAUSE_CHANGES_CLASSES":     40,
 		"OBJECTION_CAUSE_OTHER_PREPROCESSING": 41,
+		"OBJECTION_CAUSE_OUTDATED_TOOL":       42,
 		"OBJECTION_CAUSE_MISLABELLED":         60,
 		"OBJECTION_CAUSE_TEACHING_WARNING":    70,
 	}
@@ -986,7 +991,8 @@ type CheckDraftResponse struct {
 	// The entries of `unchecked`, with their codes and parameters.
 	UncheckedProblems []*Problem `protobuf:"bytes,6,rep,name=unchecked_problems,json=uncheckedProblems,proto3" json:"unchecked_problems,omitempty"`
 	// What the person who releases the draft should know, although it blocks nothing. For example, a note names each
-	// edit that has taken images out of a release rule's counts since the last release.
+	// edit that has taken images out of a release rule's counts since the last release, and the unmarked bad images that
+	// the draft stops for another fault than the active version.
 	Notes         []*Problem `protobuf:"bytes,7,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1307,7 +1313,7 @@ type ReleaseDraftRequest struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// Required.
+	// Required once a station has run one of the affected recipes, and with `override` or `accept`.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release`
 	// section.
@@ -1697,7 +1703,7 @@ type RestoreReleaseRequest struct {
 	Base int32 `protobuf:"varint,3,opt,name=base,proto3" json:"base,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	// Required.
+	// Required once a station has run the recipe, and with `override`.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Make the change even if it fails the release checks.
 	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
@@ -1909,7 +1915,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xee\x05\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\x91\x06\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1930,7 +1936,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	" OBJECTION_CAUSE_UNTRIED_SETTINGS\x10\x0f\x12'\n" +
 	"#OBJECTION_CAUSE_CAMERA_NOT_SETTABLE\x10\x14\x12#\n" +
 	"\x1fOBJECTION_CAUSE_CHANGES_CLASSES\x10(\x12'\n" +
-	"#OBJECTION_CAUSE_OTHER_PREPROCESSING\x10)\x12\x1f\n" +
+	"#OBJECTION_CAUSE_OTHER_PREPROCESSING\x10)\x12!\n" +
+	"\x1dOBJECTION_CAUSE_OUTDATED_TOOL\x10*\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_MISLABELLED\x10<\x12$\n" +
 	" OBJECTION_CAUSE_TEACHING_WARNING\x10F2\x91\a\n" +
 	"\fDraftService\x12N\n" +

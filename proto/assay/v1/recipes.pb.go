@@ -1340,7 +1340,7 @@ type ApplyRecipeRequest struct {
 	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// Required.
+	// Required once a station has run the recipe, and with `override`.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// All templates of the new revision.
 	Templates []*TemplateFile `protobuf:"bytes,5,rep,name=templates,proto3" json:"templates,omitempty"`
@@ -1427,7 +1427,9 @@ type ApplyRecipeResponse struct {
 	// The active revision.
 	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// False if the active revision already had this content.
-	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	Changed bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	// The notes that the audit log has recorded with the change. See CheckDraftResponse.notes.
+	Notes         []*Problem `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1476,6 +1478,13 @@ func (x *ApplyRecipeResponse) GetChanged() bool {
 	return false
 }
 
+func (x *ApplyRecipeResponse) GetNotes() []*Problem {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 type RetireRecipeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1483,7 +1492,7 @@ type RetireRecipeRequest struct {
 	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// Required.
+	// Required once a station has run the recipe.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Retire the recipe even if it received a production frame in the last 10 minutes, which otherwise returns
 	// FAILED_PRECONDITION.
@@ -1755,10 +1764,11 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x124\n" +
 	"\ttemplates\x18\x05 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x1a\n" +
-	"\boverride\x18\x06 \x01(\bR\boverride\"_\n" +
+	"\boverride\x18\x06 \x01(\bR\boverride\"\x88\x01\n" +
 	"\x13ApplyRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"{\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\x12'\n" +
+	"\x05notes\x18\x03 \x03(\v2\x11.assay.v1.ProblemR\x05notes\"{\n" +
 	"\x13RetireRecipeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
@@ -1858,28 +1868,29 @@ var file_assay_v1_recipes_proto_depIdxs = []int32{
 	11, // 27: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
 	11, // 28: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
 	33, // 29: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	33, // 30: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	4,  // 31: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	2,  // 32: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
-	4,  // 33: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	3,  // 34: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
-	7,  // 35: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	9,  // 36: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	12, // 37: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	14, // 38: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	16, // 39: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	18, // 40: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	8,  // 41: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	10, // 42: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	13, // 43: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	15, // 44: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	17, // 45: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	19, // 46: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	41, // [41:47] is the sub-list for method output_type
-	35, // [35:41] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	32, // 30: assay.v1.ApplyRecipeResponse.notes:type_name -> assay.v1.Problem
+	33, // 31: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	4,  // 32: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	2,  // 33: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	4,  // 34: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	3,  // 35: assay.v1.Tool.FaultsEntry.value:type_name -> assay.v1.FaultName
+	7,  // 36: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	9,  // 37: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	12, // 38: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	14, // 39: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	16, // 40: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	18, // 41: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	8,  // 42: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	10, // 43: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	13, // 44: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	15, // 45: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	17, // 46: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	19, // 47: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	42, // [42:48] is the sub-list for method output_type
+	36, // [36:42] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }

@@ -491,7 +491,9 @@ type TryImageResponse struct {
 	// its confirmed defect.
 	CountedVerdict Verdict `protobuf:"varint,100,opt,name=counted_verdict,json=countedVerdict,proto3,enum=assay.v1.Verdict" json:"counted_verdict,omitempty"`
 	// The label that the image had for counted_verdict, which no longer holds once the label changes.
-	CountedLabel  Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
+	CountedLabel Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
+	// True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out.
+	NotHeldOut    bool `protobuf:"varint,102,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -594,6 +596,13 @@ func (x *TryImageResponse) GetCountedLabel() Truth {
 		return x.CountedLabel
 	}
 	return Truth_TRUTH_UNSPECIFIED
+}
+
+func (x *TryImageResponse) GetNotHeldOut() bool {
+	if x != nil {
+		return x.NotHeldOut
+	}
+	return false
 }
 
 // One number that a tool has measured in an image.
@@ -766,7 +775,9 @@ type FitSettingsRequest struct {
 	// The test set that contains the images' items.
 	TestSet string `protobuf:"bytes,3,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	// The camera and calibration to assume for files, as in TryImageRequest.
-	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	Optics *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	// The tools that must go on measuring their present edges, because the person has declined a FittedSettings.move.
+	KeepEdges     []string `protobuf:"bytes,5,rep,name=keep_edges,json=keepEdges,proto3" json:"keep_edges,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -825,6 +836,13 @@ func (x *FitSettingsRequest) GetTestSet() string {
 func (x *FitSettingsRequest) GetOptics() *Optics {
 	if x != nil {
 		return x.Optics
+	}
+	return nil
+}
+
+func (x *FitSettingsRequest) GetKeepEdges() []string {
+	if x != nil {
+		return x.KeepEdges
 	}
 	return nil
 }
@@ -902,7 +920,10 @@ type FittedSettings struct {
 	// How the present settings did, after they had got limits from the good images.
 	Before *FitOutcome `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
 	// How the chosen settings did.
-	After         *FitOutcome `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	After *FitOutcome `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	// Set if the chosen settings measure another edge than the present ones. Show both edges to the person, and apply the
+	// patch only with their consent. If they decline, repeat the request with the tool in `keep_edges`.
+	Move          *EdgeMove `protobuf:"bytes,5,opt,name=move,proto3" json:"move,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -965,6 +986,93 @@ func (x *FittedSettings) GetAfter() *FitOutcome {
 	return nil
 }
 
+func (x *FittedSettings) GetMove() *EdgeMove {
+	if x != nil {
+		return x.Move
+	}
+	return nil
+}
+
+// Where a tool finds its edges in one good image, with its present and with its chosen settings.
+type EdgeMove struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The index of the image in FitSettingsRequest.images.
+	Image int32 `protobuf:"varint,1,opt,name=image,proto3" json:"image,omitempty"`
+	// The size of that image, in pixels.
+	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
+	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
+	// Empty if the present settings find no edge in any good image.
+	Before        []*Edge `protobuf:"bytes,4,rep,name=before,proto3" json:"before,omitempty"`
+	After         []*Edge `protobuf:"bytes,5,rep,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EdgeMove) Reset() {
+	*x = EdgeMove{}
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EdgeMove) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EdgeMove) ProtoMessage() {}
+
+func (x *EdgeMove) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EdgeMove.ProtoReflect.Descriptor instead.
+func (*EdgeMove) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *EdgeMove) GetImage() int32 {
+	if x != nil {
+		return x.Image
+	}
+	return 0
+}
+
+func (x *EdgeMove) GetWidth() int32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *EdgeMove) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *EdgeMove) GetBefore() []*Edge {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *EdgeMove) GetAfter() []*Edge {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
 // How one tool's settings did on the images that chose them.
 type FitOutcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -982,7 +1090,7 @@ type FitOutcome struct {
 
 func (x *FitOutcome) Reset() {
 	*x = FitOutcome{}
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1102,7 @@ func (x *FitOutcome) String() string {
 func (*FitOutcome) ProtoMessage() {}
 
 func (x *FitOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[11]
+	mi := &file_assay_v1_trials_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1115,7 @@ func (x *FitOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FitOutcome.ProtoReflect.Descriptor instead.
 func (*FitOutcome) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FitOutcome) GetUnmeasuredGood() int32 {
@@ -1052,7 +1160,7 @@ type MeasuredImage struct {
 
 func (x *MeasuredImage) Reset() {
 	*x = MeasuredImage{}
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1172,7 @@ func (x *MeasuredImage) String() string {
 func (*MeasuredImage) ProtoMessage() {}
 
 func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[12]
+	mi := &file_assay_v1_trials_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1185,7 @@ func (x *MeasuredImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasuredImage.ProtoReflect.Descriptor instead.
 func (*MeasuredImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MeasuredImage) GetReadings() []*LimitReading {
@@ -1112,7 +1220,7 @@ type ProposeLimitsRequest struct {
 
 func (x *ProposeLimitsRequest) Reset() {
 	*x = ProposeLimitsRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1124,7 +1232,7 @@ func (x *ProposeLimitsRequest) String() string {
 func (*ProposeLimitsRequest) ProtoMessage() {}
 
 func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[13]
+	mi := &file_assay_v1_trials_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1137,7 +1245,7 @@ func (x *ProposeLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeLimitsRequest) GetEdited() *EditedRecipe {
@@ -1166,7 +1274,7 @@ type ProposeLimitsResponse struct {
 
 func (x *ProposeLimitsResponse) Reset() {
 	*x = ProposeLimitsResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1178,7 +1286,7 @@ func (x *ProposeLimitsResponse) String() string {
 func (*ProposeLimitsResponse) ProtoMessage() {}
 
 func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[14]
+	mi := &file_assay_v1_trials_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1191,7 +1299,7 @@ func (x *ProposeLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ProposeLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposeLimitsResponse) GetTools() []*ProposedLimits {
@@ -1231,7 +1339,7 @@ type ProposedLimits struct {
 
 func (x *ProposedLimits) Reset() {
 	*x = ProposedLimits{}
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1351,7 @@ func (x *ProposedLimits) String() string {
 func (*ProposedLimits) ProtoMessage() {}
 
 func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[15]
+	mi := &file_assay_v1_trials_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1364,7 @@ func (x *ProposedLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposedLimits.ProtoReflect.Descriptor instead.
 func (*ProposedLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProposedLimits) GetTool() string {
@@ -1324,7 +1432,7 @@ type LimitOutlier struct {
 
 func (x *LimitOutlier) Reset() {
 	*x = LimitOutlier{}
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1444,7 @@ func (x *LimitOutlier) String() string {
 func (*LimitOutlier) ProtoMessage() {}
 
 func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[16]
+	mi := &file_assay_v1_trials_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1457,7 @@ func (x *LimitOutlier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOutlier.ProtoReflect.Descriptor instead.
 func (*LimitOutlier) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LimitOutlier) GetImage() int32 {
@@ -1389,7 +1497,7 @@ type FindPartRequest struct {
 
 func (x *FindPartRequest) Reset() {
 	*x = FindPartRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1509,7 @@ func (x *FindPartRequest) String() string {
 func (*FindPartRequest) ProtoMessage() {}
 
 func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[17]
+	mi := &file_assay_v1_trials_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1522,7 @@ func (x *FindPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartRequest.ProtoReflect.Descriptor instead.
 func (*FindPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
 }
 
 type FindPartResponse struct {
@@ -1427,7 +1535,7 @@ type FindPartResponse struct {
 
 func (x *FindPartResponse) Reset() {
 	*x = FindPartResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1547,7 @@ func (x *FindPartResponse) String() string {
 func (*FindPartResponse) ProtoMessage() {}
 
 func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[18]
+	mi := &file_assay_v1_trials_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1560,7 @@ func (x *FindPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindPartResponse.ProtoReflect.Descriptor instead.
 func (*FindPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FindPartResponse) GetBox() *Box {
@@ -1482,7 +1590,7 @@ type RegionSketch struct {
 
 func (x *RegionSketch) Reset() {
 	*x = RegionSketch{}
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1602,7 @@ func (x *RegionSketch) String() string {
 func (*RegionSketch) ProtoMessage() {}
 
 func (x *RegionSketch) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[19]
+	mi := &file_assay_v1_trials_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1615,7 @@ func (x *RegionSketch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
 func (*RegionSketch) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RegionSketch) GetName() string {
@@ -1565,7 +1673,7 @@ type ProposalQuestion struct {
 
 func (x *ProposalQuestion) Reset() {
 	*x = ProposalQuestion{}
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1685,7 @@ func (x *ProposalQuestion) String() string {
 func (*ProposalQuestion) ProtoMessage() {}
 
 func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[20]
+	mi := &file_assay_v1_trials_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1698,7 @@ func (x *ProposalQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalQuestion.ProtoReflect.Descriptor instead.
 func (*ProposalQuestion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ProposalQuestion) GetId() string {
@@ -1645,7 +1753,7 @@ type ProposalOption struct {
 
 func (x *ProposalOption) Reset() {
 	*x = ProposalOption{}
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1765,7 @@ func (x *ProposalOption) String() string {
 func (*ProposalOption) ProtoMessage() {}
 
 func (x *ProposalOption) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[21]
+	mi := &file_assay_v1_trials_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1778,7 @@ func (x *ProposalOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalOption.ProtoReflect.Descriptor instead.
 func (*ProposalOption) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ProposalOption) GetId() string {
@@ -1715,7 +1823,7 @@ type SketchMark struct {
 
 func (x *SketchMark) Reset() {
 	*x = SketchMark{}
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1835,7 @@ func (x *SketchMark) String() string {
 func (*SketchMark) ProtoMessage() {}
 
 func (x *SketchMark) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[22]
+	mi := &file_assay_v1_trials_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1848,7 @@ func (x *SketchMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
 func (*SketchMark) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SketchMark) GetRole() string {
@@ -1806,7 +1914,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x05\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1817,7 +1925,9 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x05tools\x18\x1f \x03(\v2%.assay.v1.TryImageResponse.ToolsEntryR\x05tools\x12N\n" +
 	"\fimage_limits\x18Z \x03(\v2+.assay.v1.TryImageResponse.ImageLimitsEntryR\vimageLimits\x12:\n" +
 	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
-	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x1aH\n" +
+	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x12 \n" +
+	"\fnot_held_out\x18f \x01(\bR\n" +
+	"notHeldOut\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
@@ -1836,21 +1946,30 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x03bad\x18\x03 \x01(\bR\x03bad\x12\x12\n" +
 	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x05 \x01(\tR\treference\x12\x18\n" +
-	"\acleared\x18\x06 \x01(\bR\acleared\"\xba\x01\n" +
+	"\acleared\x18\x06 \x01(\bR\acleared\"\xd9\x01\n" +
 	"\x12FitSettingsRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12/\n" +
 	"\x06images\x18\x02 \x03(\v2\x17.assay.v1.LabelledImageR\x06images\x12\x19\n" +
 	"\btest_set\x18\x03 \x01(\tR\atestSet\x12(\n" +
-	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"z\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12\x1d\n" +
+	"\n" +
+	"keep_edges\x18\x05 \x03(\tR\tkeepEdges\"z\n" +
 	"\x13FitSettingsResponse\x12.\n" +
 	"\x05tools\x18\x01 \x03(\v2\x18.assay.v1.FittedSettingsR\x05tools\x12\x16\n" +
 	"\x06images\x18\x02 \x03(\x05R\x06images\x12\x1b\n" +
-	"\tshort_ids\x18\x03 \x03(\tR\bshortIds\"\x94\x01\n" +
+	"\tshort_ids\x18\x03 \x03(\tR\bshortIds\"\xbc\x01\n" +
 	"\x0eFittedSettings\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x14\n" +
 	"\x05patch\x18\x02 \x01(\tR\x05patch\x12,\n" +
 	"\x06before\x18\x03 \x01(\v2\x14.assay.v1.FitOutcomeR\x06before\x12*\n" +
-	"\x05after\x18\x04 \x01(\v2\x14.assay.v1.FitOutcomeR\x05after\"\x93\x01\n" +
+	"\x05after\x18\x04 \x01(\v2\x14.assay.v1.FitOutcomeR\x05after\x12&\n" +
+	"\x04move\x18\x05 \x01(\v2\x12.assay.v1.EdgeMoveR\x04move\"\x9c\x01\n" +
+	"\bEdgeMove\x12\x14\n" +
+	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x14\n" +
+	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18\x03 \x01(\x05R\x06height\x12&\n" +
+	"\x06before\x18\x04 \x03(\v2\x0e.assay.v1.EdgeR\x06before\x12$\n" +
+	"\x05after\x18\x05 \x03(\v2\x0e.assay.v1.EdgeR\x05after\"\x93\x01\n" +
 	"\n" +
 	"FitOutcome\x12'\n" +
 	"\x0funmeasured_good\x18\x01 \x01(\x05R\x0eunmeasuredGood\x12!\n" +
@@ -1922,7 +2041,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),          // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),    // 1: assay.v1.CheckRecipeRequest
@@ -1935,75 +2054,80 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*FitSettingsRequest)(nil),    // 8: assay.v1.FitSettingsRequest
 	(*FitSettingsResponse)(nil),   // 9: assay.v1.FitSettingsResponse
 	(*FittedSettings)(nil),        // 10: assay.v1.FittedSettings
-	(*FitOutcome)(nil),            // 11: assay.v1.FitOutcome
-	(*MeasuredImage)(nil),         // 12: assay.v1.MeasuredImage
-	(*ProposeLimitsRequest)(nil),  // 13: assay.v1.ProposeLimitsRequest
-	(*ProposeLimitsResponse)(nil), // 14: assay.v1.ProposeLimitsResponse
-	(*ProposedLimits)(nil),        // 15: assay.v1.ProposedLimits
-	(*LimitOutlier)(nil),          // 16: assay.v1.LimitOutlier
-	(*FindPartRequest)(nil),       // 17: assay.v1.FindPartRequest
-	(*FindPartResponse)(nil),      // 18: assay.v1.FindPartResponse
-	(*RegionSketch)(nil),          // 19: assay.v1.RegionSketch
-	(*ProposalQuestion)(nil),      // 20: assay.v1.ProposalQuestion
-	(*ProposalOption)(nil),        // 21: assay.v1.ProposalOption
-	(*SketchMark)(nil),            // 22: assay.v1.SketchMark
-	nil,                           // 23: assay.v1.TryImageRequest.AnswersEntry
-	nil,                           // 24: assay.v1.TryImageResponse.ToolsEntry
-	nil,                           // 25: assay.v1.TryImageResponse.ImageLimitsEntry
-	nil,                           // 26: assay.v1.ProposedLimits.SettingsEntry
-	(*TemplateFile)(nil),          // 27: assay.v1.TemplateFile
-	(*Optics)(nil),                // 28: assay.v1.Optics
-	(*Judgement)(nil),             // 29: assay.v1.Judgement
-	(*Region)(nil),                // 30: assay.v1.Region
-	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
-	(Verdict)(0),                  // 32: assay.v1.Verdict
-	(Truth)(0),                    // 33: assay.v1.Truth
-	(*Box)(nil),                   // 34: assay.v1.Box
-	(*Point)(nil),                 // 35: assay.v1.Point
-	(*Tool)(nil),                  // 36: assay.v1.Tool
+	(*EdgeMove)(nil),              // 11: assay.v1.EdgeMove
+	(*FitOutcome)(nil),            // 12: assay.v1.FitOutcome
+	(*MeasuredImage)(nil),         // 13: assay.v1.MeasuredImage
+	(*ProposeLimitsRequest)(nil),  // 14: assay.v1.ProposeLimitsRequest
+	(*ProposeLimitsResponse)(nil), // 15: assay.v1.ProposeLimitsResponse
+	(*ProposedLimits)(nil),        // 16: assay.v1.ProposedLimits
+	(*LimitOutlier)(nil),          // 17: assay.v1.LimitOutlier
+	(*FindPartRequest)(nil),       // 18: assay.v1.FindPartRequest
+	(*FindPartResponse)(nil),      // 19: assay.v1.FindPartResponse
+	(*RegionSketch)(nil),          // 20: assay.v1.RegionSketch
+	(*ProposalQuestion)(nil),      // 21: assay.v1.ProposalQuestion
+	(*ProposalOption)(nil),        // 22: assay.v1.ProposalOption
+	(*SketchMark)(nil),            // 23: assay.v1.SketchMark
+	nil,                           // 24: assay.v1.TryImageRequest.AnswersEntry
+	nil,                           // 25: assay.v1.TryImageResponse.ToolsEntry
+	nil,                           // 26: assay.v1.TryImageResponse.ImageLimitsEntry
+	nil,                           // 27: assay.v1.ProposedLimits.SettingsEntry
+	(*TemplateFile)(nil),          // 28: assay.v1.TemplateFile
+	(*Optics)(nil),                // 29: assay.v1.Optics
+	(*Judgement)(nil),             // 30: assay.v1.Judgement
+	(*Region)(nil),                // 31: assay.v1.Region
+	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
+	(Verdict)(0),                  // 33: assay.v1.Verdict
+	(Truth)(0),                    // 34: assay.v1.Truth
+	(*Edge)(nil),                  // 35: assay.v1.Edge
+	(*Box)(nil),                   // 36: assay.v1.Box
+	(*Point)(nil),                 // 37: assay.v1.Point
+	(*Tool)(nil),                  // 38: assay.v1.Tool
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	27, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	28, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	28, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
-	23, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
-	29, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	30, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	31, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	28, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	19, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	29, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	24, // 5: assay.v1.TryImageRequest.answers:type_name -> assay.v1.TryImageRequest.AnswersEntry
+	30, // 6: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	31, // 7: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	32, // 8: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	29, // 9: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	20, // 10: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
 	6,  // 11: assay.v1.TryImageResponse.readings:type_name -> assay.v1.LimitReading
-	24, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
-	25, // 13: assay.v1.TryImageResponse.image_limits:type_name -> assay.v1.TryImageResponse.ImageLimitsEntry
-	32, // 14: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
-	33, // 15: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
+	25, // 12: assay.v1.TryImageResponse.tools:type_name -> assay.v1.TryImageResponse.ToolsEntry
+	26, // 13: assay.v1.TryImageResponse.image_limits:type_name -> assay.v1.TryImageResponse.ImageLimitsEntry
+	33, // 14: assay.v1.TryImageResponse.counted_verdict:type_name -> assay.v1.Verdict
+	34, // 15: assay.v1.TryImageResponse.counted_label:type_name -> assay.v1.Truth
 	0,  // 16: assay.v1.FitSettingsRequest.edited:type_name -> assay.v1.EditedRecipe
 	7,  // 17: assay.v1.FitSettingsRequest.images:type_name -> assay.v1.LabelledImage
-	28, // 18: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
+	29, // 18: assay.v1.FitSettingsRequest.optics:type_name -> assay.v1.Optics
 	10, // 19: assay.v1.FitSettingsResponse.tools:type_name -> assay.v1.FittedSettings
-	11, // 20: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
-	11, // 21: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
-	6,  // 22: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
-	0,  // 23: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 24: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
-	15, // 25: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
-	16, // 26: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
-	26, // 27: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
-	6,  // 28: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
-	34, // 29: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
-	22, // 30: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
-	20, // 31: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
-	21, // 32: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
-	22, // 33: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
-	35, // 34: assay.v1.SketchMark.points:type_name -> assay.v1.Point
-	36, // 35: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	12, // 20: assay.v1.FittedSettings.before:type_name -> assay.v1.FitOutcome
+	12, // 21: assay.v1.FittedSettings.after:type_name -> assay.v1.FitOutcome
+	11, // 22: assay.v1.FittedSettings.move:type_name -> assay.v1.EdgeMove
+	35, // 23: assay.v1.EdgeMove.before:type_name -> assay.v1.Edge
+	35, // 24: assay.v1.EdgeMove.after:type_name -> assay.v1.Edge
+	6,  // 25: assay.v1.MeasuredImage.readings:type_name -> assay.v1.LimitReading
+	0,  // 26: assay.v1.ProposeLimitsRequest.edited:type_name -> assay.v1.EditedRecipe
+	13, // 27: assay.v1.ProposeLimitsRequest.images:type_name -> assay.v1.MeasuredImage
+	16, // 28: assay.v1.ProposeLimitsResponse.tools:type_name -> assay.v1.ProposedLimits
+	17, // 29: assay.v1.ProposeLimitsResponse.outliers:type_name -> assay.v1.LimitOutlier
+	27, // 30: assay.v1.ProposedLimits.settings:type_name -> assay.v1.ProposedLimits.SettingsEntry
+	6,  // 31: assay.v1.LimitOutlier.reading:type_name -> assay.v1.LimitReading
+	36, // 32: assay.v1.FindPartResponse.box:type_name -> assay.v1.Box
+	23, // 33: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	21, // 34: assay.v1.RegionSketch.questions:type_name -> assay.v1.ProposalQuestion
+	22, // 35: assay.v1.ProposalQuestion.options:type_name -> assay.v1.ProposalOption
+	23, // 36: assay.v1.ProposalOption.marks:type_name -> assay.v1.SketchMark
+	37, // 37: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	38, // 38: assay.v1.TryImageResponse.ToolsEntry.value:type_name -> assay.v1.Tool
+	39, // [39:39] is the sub-list for method output_type
+	39, // [39:39] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -2015,14 +2139,14 @@ func file_assay_v1_trials_proto_init() {
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_trials_proto_msgTypes[18].OneofWrappers = []any{}
+	file_assay_v1_trials_proto_msgTypes[19].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

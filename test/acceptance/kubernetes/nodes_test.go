@@ -49,7 +49,7 @@ recipes:
     model: tiny
     budget: 10m
     fallback: REVIEW
-    classes: {"*": {ignore: true}}
+    classes: {"*": {review_at: 1}}
 `
 
 const clusterValues = commonValues + `

@@ -96,6 +96,12 @@ var releaseActions = []*action{
 	},
 	{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 1, work: (*cell).renameView},
 	{text: "the recipe of {station} is rolled back", weight: 3, slow: 1, work: (*cell).rollBack},
+	{
+		text:   "a draft for the recipe of {station} is released after a colleague's release, and after its rollback",
+		weight: 2,
+		slow:   3,
+		work:   (*cell).releaseStaleDraft,
+	},
 }
 
 var setupActions = []*action{

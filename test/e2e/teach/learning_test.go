@@ -307,7 +307,7 @@ func TestTeachingAgainChangesTheGradeAndTakesFilesAndDecisions(t *testing.T) {
 	backbone := testutil.TempFile(t, train.BackboneFile, string(graphtest.Backbone(t)))
 	l.MustAssay("--addr", l.ControlAddr(), "models", "install", "backbone", backbone)
 	text := must(l.create(goodCovers(4), "size=128", "ignore={x1:0 y1:0 x2:40 y2:40}")).GetYaml()
-	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))
+	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 0.999", 1)))
 	plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
 	l.dispose(string(l.inspect(100, parts.MissingPlate).ID), &assayv1.NewDisposition{
 		Id:    "drawn",
@@ -337,7 +337,7 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	text := must(l.create(goodCovers(4), "size=128")).GetYaml()
 	check(
 		l.apply(
-			strings.NewReplacer("1/20", "all", "1/100, reduced: true", "none", "review_at: 0.5", "review_at: 1").
+			strings.NewReplacer("1/20", "all", "1/100, reduced: true", "none", "review_at: 0.5", "review_at: 0.999").
 				Replace(text),
 		),
 	)
@@ -373,7 +373,7 @@ func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	text := must(l.create(goodCovers(8), "size=128")).GetYaml()
-	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "review_at: 0.5", "review_at: 1")
+	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "review_at: 0.5", "review_at: 0.999")
 	check(l.apply(blind.Replace(text) + "review_share: 10%\n"))
 	defective := map[inspection.ResultID]bool{}
 	for i := range 8 {

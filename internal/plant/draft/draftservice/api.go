@@ -290,34 +290,30 @@ func (s handlers) ReleaseDraft(
 ) (*assayv1.ReleaseDraftResponse, error) {
 	a := draft.ReleaseRequest{By: api.AuthorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
 	a.Accept = r.GetAccept()
-	if err := errors.Join(validateDraftID(r.GetId()), api.ValidateChange(a.By, a.Reason)); err != nil {
+	if err := errors.Join(validateDraftID(r.GetId()), api.ValidateAuthor(a.By, a.Reason)); err != nil {
 		return nil, err
 	}
 	d, err := s.store.Draft(ctx, r.GetId())
 	if err != nil {
 		return nil, err
 	}
-	var notes []inspection.Problem
-	a.OnNotes = func(recorded []inspection.Problem) { notes = recorded }
-	resp, err := s.release(ctx, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
+	return s.release(ctx, &a, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
 		return s.drafts.Release(ctx, d, a)
 	})
-	if err == nil {
-		resp.Notes = proto.MapSlice(notes, proto.FromProblem)
-	}
-	return resp, err
 }
 
-// release calls commit, and describes the revisions that it has made active.
+// release calls commit, which must carry out req, and describes the revisions that have become active.
 func (s handlers) release(
 	ctx context.Context,
+	req *draft.ReleaseRequest,
 	commit func(context.Context) ([]inspection.ConfigRevision, error),
 ) (*assayv1.ReleaseDraftResponse, error) {
+	resp := &assayv1.ReleaseDraftResponse{}
+	req.OnNotes = func(notes []inspection.Problem) { resp.Notes = proto.MapSlice(notes, proto.FromProblem) }
 	added, err := api.AbortOnDrain(ctx, s.Drain, commit)
 	if err != nil {
 		return nil, err
 	}
-	resp := &assayv1.ReleaseDraftResponse{}
 	if warning := s.Behind.Warning(ctx); warning != nil {
 		resp.NodesBehind = warning
 		resp.Warnings = append(resp.Warnings, warning.GetText())

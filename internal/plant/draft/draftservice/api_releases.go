@@ -55,10 +55,10 @@ func (s handlers) RestoreRelease(
 	r *assayv1.RestoreReleaseRequest,
 ) (*assayv1.ReleaseDraftResponse, error) {
 	a := draft.ReleaseRequest{By: api.AuthorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
-	if err := cmp.Or(api.ValidateChange(a.By, a.Reason), s.checkRecipe(r.GetName())); err != nil {
+	if err := cmp.Or(api.ValidateAuthor(a.By, a.Reason), s.checkRecipe(r.GetName())); err != nil {
 		return nil, err
 	}
-	return s.release(ctx, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
+	return s.release(ctx, &a, func(ctx context.Context) ([]inspection.ConfigRevision, error) {
 		return s.drafts.RestoreRelease(ctx, r.GetName(), int(r.GetTo()), int(r.GetBase()), a)
 	})
 }

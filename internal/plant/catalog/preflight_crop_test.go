@@ -29,7 +29,8 @@ type surfaces struct {
 	image []byte
 }
 
-// newSurfaces gives model "s" one version for each argument, which is the manifest's training.background.
+// newSurfaces gives model "s" one version for each argument, which is the YAML of the manifest's
+// training.background, and may go on with further keys.
 func newSurfaces(t *testing.T, backgrounds ...string) surfaces {
 	var file bytes.Buffer
 	if err := png.Encode(&file, image.NewGray(image.Rect(0, 0, 32, 32))); err != nil {
@@ -38,7 +39,7 @@ func newSurfaces(t *testing.T, backgrounds ...string) surfaces {
 	const manifest = "task: anomaly\nlabels: [anomaly]\n" +
 		"inputs: [{name: x, layout: NCHW, width: 32, height: 32, color: gray, resize: stretch}]\n" +
 		"output: {decoder: anomaly, tensors: {map: h}}\n" +
-		"training: {by: %s, background: %q, images: [{file: good/0001.png}]}\n"
+		"training: {by: %s, background: %s, images: [{file: good/0001.png}]}\n"
 	files := fstest.MapFS{}
 	for i, background := range backgrounds {
 		dir := fmt.Sprintf("s/%d/", i+1)
@@ -89,7 +90,7 @@ func (s surfaces) wantRefusal(what string, err error) {
 func TestModelKeepsTheBackgroundThatItWasTaughtWith(t *testing.T) {
 	for name, manifests := range map[string][]string{
 		"by its manifest":                    {"visible", "painted"},
-		"by the recipe that it was released": {"", ""},
+		"by the recipe that it was released": {`""`, `""`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSurfaces(t, manifests...)
@@ -112,7 +113,7 @@ func TestModelKeepsTheBackgroundThatItWasTaughtWith(t *testing.T) {
 
 // Assay 0.4.0 let an engineer activate a model before its recipe, and leave the two in a mismatch.
 func TestOlderModelBelongsToTheRecipeThatFollowedIt(t *testing.T) {
-	s := newSurfaces(t, "", "")
+	s := newSurfaces(t, `""`, `""`)
 	s.must(s.force("1", s.edit("x", "s", visible)))
 	unchecked := func(version string) {
 		ref := s.resolve(inspection.ModelSelector{Name: "s", Version: version})
