@@ -78,7 +78,8 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await tryFiles(page, bad.flat())
     await review.button('Label as bad').click()
     await review.button('Set limits').click()
-    await expect(review.button('Use these limits')).toBeEnabled(long)
+    await expect(review.dialog).toContainText('Missed', long)
+    for (const it of await review.dialog.getByLabel('Use the new edge').all()) await it.check()
     await review.screenshot('bottles-limits')
     const outcome = await review.dialog.innerText()
     await review.button('Use these limits').click()
@@ -86,7 +87,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
     // The filmstrip's whole text would also match if "Fail 1" stood before "11 of 111".
     await expect(page.getByText(/^111 of 111 judged/)).toBeAttached(long)
     await review.screenshot('bottles-values')
-    const escapes = Number(/would pass: (\d+) of 81/.exec(outcome)![1])
+    const escapes = Number(/Missed \d+ → (\d+) of 81/.exec(outcome)![1])
     const stopped = good.length - (await review.button(/^normal-.*: Pass/).count())
     process.stdout.write(
       `${escapes} of 81 bad bottles pass, and ${stopped} of 30 good ones are stopped\n`,

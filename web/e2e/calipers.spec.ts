@@ -170,10 +170,17 @@ test('bad images move a level from the wrong edge', async ({ node, page, review 
 
   await test.step('the dialog says what the images chose', async () => {
     await review.button('Set limits').click()
-    await expect(dialog).toContainText(
-      /other settings for level.*that pass: 1 → 0.*would pass: 0 of 1.*6 of these images chose/,
-      long,
-    )
+    await expect(dialog).toContainText(/Missed 1 → 0 of 1.*measure another edge\?/, long)
+    await expect(dialog.getByText(/other settings for level/)).toBeHidden()
+    await expect(review.button('Use these limits')).toBeDisabled()
+    await dialog.getByLabel('Keep the present edge').click()
+    await expect(dialog).toContainText('Missed 1 → 1 of 1', long)
+    await expect(dialog.getByRole('button', { name: /^empty.png.*Missed$/ })).toBeVisible()
+    await expect(dialog.locator('.badge.pass')).toHaveCount(0)
+    await review.screenshot('editor-move-declined')
+    await review.button('Cancel').click()
+    await review.button('Set limits').click()
+    await dialog.getByLabel('Use the new edge').check(long)
     await audit(review, 'editor-fitted')
     await review.button('Use these limits').click()
     await expect(page.getByLabel('Edge from')).toContainText('Blue to yellow')

@@ -130,6 +130,8 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await page.getByText('About this chart').click()
     await expect(page.getByText('The proposal is to review at')).toBeVisible()
     await page.getByRole('slider', { name: 'Review at' }).press('End')
+    // At the very end, a taught model could stop no part, which would need a consent of its own.
+    await page.getByRole('slider', { name: 'Review at' }).press('ArrowLeft')
     await page.getByLabel('Reason for the change').fill('A trial')
     await page.getByLabel(/^I accept: Missed/).check()
     await review.button('Save and release').click()

@@ -61,7 +61,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await label([wide], 'bad')
     await review.button('Set limits').click()
     await expect(dialog).toContainText(
-      /from 7 good images.*grey levels outside.*would pass: 0 of 1.*stopped: 1 of 8/,
+      /Missed \d → 0 of 1, false calls \d → 1 of 8.*from 7 good images.*grey levels outside/,
     )
     await expect(dialog.getByRole('list', { name: 'Left out' })).toContainText('mislabelled.png')
     await audit(review, 'editor-limits')
@@ -130,7 +130,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await expect(review.button(/^cleared/)).toBeVisible()
     await review.button('Set limits').click()
     await expect(dialog).toContainText(
-      /from 7 good images.*no part passes at L1\/S\/top.*operator cleared/,
+      /operator cleared.*no part passes at L1\/S\/top.*from 7 good images/,
     )
   })
 })

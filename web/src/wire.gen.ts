@@ -3943,7 +3943,7 @@ export interface components {
             base?: number;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
-            /** @description Required. */
+            /** @description Required once a station has run the recipe, and with `override`. */
             reason: string;
             /** @description All templates of the new revision. */
             templates?: components["schemas"]["TemplateFile"][];
@@ -3955,6 +3955,8 @@ export interface components {
             revision: components["schemas"]["Revision"] | null;
             /** @description False if the active revision already had this content. */
             changed: boolean;
+            /** @description The notes that the audit log has recorded with the change. See CheckDraftResponse.notes. */
+            notes: components["schemas"]["Problem"][];
         };
         ApplySettingsRequest: {
             changes?: components["schemas"]["SettingsChange"][];
@@ -4512,7 +4514,7 @@ export interface components {
             remedy: string;
             /** @description The entries of `unchecked`, with their codes and parameters. */
             uncheckedProblems: components["schemas"]["Problem"][];
-            /** @description What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release. */
+            /** @description What the person who releases the draft should know, although it blocks nothing. For example, a note names each edit that has taken images out of a release rule's counts since the last release, and the unmarked bad images that the draft stops for another fault than the active version. */
             notes: components["schemas"]["Problem"][];
         };
         CheckInterlockResponse: {
@@ -5417,6 +5419,24 @@ export interface components {
              */
             radius: number;
         };
+        /** @description Where a tool finds its edges in one good image, with its present and with its chosen settings. */
+        EdgeMove: {
+            /**
+             * Format: int32
+             * @description The index of the image in FitSettingsRequest.images.
+             */
+            image: number;
+            /**
+             * Format: int32
+             * @description The size of that image, in pixels.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
+            /** @description Empty if the present settings find no edge in any good image. */
+            before: components["schemas"]["Edge"][];
+            after: components["schemas"]["Edge"][];
+        };
         /** @description A recipe that is not saved. */
         EditedRecipe: {
             yaml?: string;
@@ -5565,6 +5585,8 @@ export interface components {
             testSet?: string;
             /** @description The camera and calibration to assume for files, as in TryImageRequest. */
             optics?: components["schemas"]["Optics"];
+            /** @description The tools that must go on measuring their present edges, because the person has declined a FittedSettings.move. */
+            keepEdges?: string[];
         };
         FitSettingsResponse: {
             /** @description One entry for each tool for which the images have shown better settings than the present ones. */
@@ -5583,6 +5605,8 @@ export interface components {
             before: components["schemas"]["FitOutcome"] | null;
             /** @description How the chosen settings did. */
             after: components["schemas"]["FitOutcome"] | null;
+            /** @description Set if the chosen settings measure another edge than the present ones. Show both edges to the person, and apply the patch only with their consent. If they decline, repeat the request with the tool in `keep_edges`. */
+            move: components["schemas"]["EdgeMove"] | null;
         };
         /** @description An image of a part, or another file that lies among such images. */
         FolderFile: {
@@ -6946,6 +6970,11 @@ export interface components {
              * @description The number of counted bad images that come from production. They are mostly the defects that are easy to find.
              */
             badFromLine: number;
+            /**
+             * Format: int32
+             * @description The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that it judges wrongly even so is counted.
+             */
+            notHeldOut: number;
         };
         /** @description The state of the link to the PLC that sends a station's inspection requests. */
         ModbusLink: {
@@ -7258,11 +7287,12 @@ export interface components {
          *     - `OBJECTION_CAUSE_CAMERA_NOT_SETTABLE`: The change states camera settings, but a connected camera that runs the recipe cannot be set.
          *     - `OBJECTION_CAUSE_CHANGES_CLASSES`: A region that gets its labelled class now would get another class.
          *     - `OBJECTION_CAUSE_OTHER_PREPROCESSING`: The recipe would prepare its images for a model in another way than that model was taught with. Nobody can override this objection.
+         *     - `OBJECTION_CAUSE_OUTDATED_TOOL`: The recipe has a tool that was made for a method which no longer exists, so no part would pass. Nobody can override this objection.
          *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
          *     - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_OUTDATED_TOOL" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -8164,7 +8194,7 @@ export interface components {
         ReleaseDraftRequest: {
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
-            /** @description Required. */
+            /** @description Required once a station has run one of the affected recipes, and with `override` or `accept`. */
             reason?: string;
             /** @description Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section. */
             override?: boolean;
@@ -8503,7 +8533,7 @@ export interface components {
             base?: number;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
-            /** @description Required. */
+            /** @description Required once a station has run the recipe, and with `override`. */
             reason?: string;
             /** @description Make the change even if it fails the release checks. */
             override?: boolean;
@@ -8612,7 +8642,7 @@ export interface components {
             base: number;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
-            /** @description Required. */
+            /** @description Required once a station has run the recipe. */
             reason: string;
             /** @description Retire the recipe even if it received a production frame in the last 10 minutes, which otherwise returns FAILED_PRECONDITION. */
             force?: boolean;
@@ -10153,6 +10183,8 @@ export interface components {
             countedVerdict: components["schemas"]["Verdict"];
             /** @description The label that the image had for counted_verdict, which no longer holds once the label changes. */
             countedLabel: components["schemas"]["Truth"];
+            /** @description True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out. */
+            notHeldOut: boolean;
         };
         /** @description An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of each camera and view is listed. */
         UnconfirmedImage: {
@@ -10632,6 +10664,7 @@ export type DraftRecipe = components['schemas']['DraftRecipe'];
 export type DraftState = components['schemas']['DraftState'];
 export type EarlierExpiry = components['schemas']['EarlierExpiry'];
 export type Edge = components['schemas']['Edge'];
+export type EdgeMove = components['schemas']['EdgeMove'];
 export type EditedRecipe = components['schemas']['EditedRecipe'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];

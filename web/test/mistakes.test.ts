@@ -12,6 +12,7 @@ test('a bad image that passes and a good image that does not are mistakes', () =
     missed: 1,
     good: 4,
     falseCalls: 3,
+    notHeldOut: 0,
     pending: 2,
     fitted: 8,
     taught: 0,

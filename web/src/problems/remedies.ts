@@ -102,6 +102,10 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_CAMERA_NOT_SETTABLE: 'checks',
   GATE_NEEDS_KNOWN_PART: 'station',
   GATE_OTHER_BACKGROUND: 'checks',
+  GATE_OTHER_CROP: 'checks',
+  GATE_OTHER_MARGIN: 'checks',
+  GATE_OTHER_LOCATING: 'checks',
+  GATE_BLIND_MODEL: 'checks',
   GATE_DROPS_TEST_SETS: 'checks',
   GATE_NO_IDENTITY: 'access',
 

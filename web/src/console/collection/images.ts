@@ -17,7 +17,7 @@ export const mistakenOutcomes = [
   'TEST_OUTCOME_NOT_JUDGED',
 ]
 
-export function labelOf({ kind }: TestItem) {
+export function labelOf({ kind }: TestItem): 'good' | 'bad' | 'unlabelled' {
   if (kind === 'TEST_KIND_UNDECIDED') return 'unlabelled'
   return kind === 'TEST_KIND_DEFECT' || kind === 'TEST_KIND_ESCAPE' ? 'bad' : 'good'
 }

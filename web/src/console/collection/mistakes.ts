@@ -11,6 +11,8 @@ export interface Counted {
   isFitted?: boolean
   isTaught?: boolean
   isFromLine?: boolean
+  /** A model has learned the image's part, has no held-out result for the image, and judges it rightly. */
+  isNotHeldOut?: boolean
 }
 
 /** A good image that the product refuses is a false call too, because the line stops that part. */
@@ -22,13 +24,15 @@ export function mistakeOf({ label, verdict }: Counted): Mistake | undefined {
 export function countMistakes(images: Counted[]): Mistakes {
   const labelled = images.filter(({ label }) => label !== 'unlabelled')
   const judged = labelled.filter(({ verdict }) => verdict)
-  const count = (matches: (image: Counted) => unknown) => judged.filter(matches).length
+  const counted = judged.filter((it) => !it.isNotHeldOut)
+  const count = (matches: (image: Counted) => unknown) => counted.filter(matches).length
   return {
     bad: count(({ label }) => label === 'bad'),
     missed: count((it) => mistakeOf(it) === 'missed'),
     good: count(({ label }) => label === 'good'),
     falseCalls: count((it) => mistakeOf(it) === 'flagged'),
     pending: labelled.length - judged.length,
+    notHeldOut: judged.length - counted.length,
     fitted: count((it) => it.isFitted),
     taught: count((it) => it.isTaught),
     badFromLine: count((it) => it.label === 'bad' && it.isFromLine && !it.isTaught),

@@ -21,8 +21,11 @@ function keptVerdict(entry: Entry | undefined, item: TestItem): Verdict | undefi
   return entry.outcome === 'TEST_OUTCOME_MISSED' ? 'PASS' : parseVerdict(entry.verdict!)
 }
 
-const triedVerdict = (tried: Judged | undefined, item: TestItem) =>
-  tried?.counted?.label === truths[labelOf(item)] ? tried.counted.verdict : tried?.verdict
+/** How the node would count an image that the editor has tried. */
+export function countedAs(tried: Pick<Judged, 'verdict' | 'counted'> | undefined, item: TestItem) {
+  if (tried?.counted?.label !== truths[labelOf(item)]) return { verdict: tried?.verdict }
+  return { verdict: tried.counted.verdict, isNotHeldOut: tried.counted.isNotHeldOut }
+}
 
 interface Options {
   collection: StripImages
@@ -59,10 +62,13 @@ export function useStripMistakes({ collection, judged, revision, isChanged, ...e
     const entry = kept?.get(item.id)
     const label = labelOf(item)
     const verdict = keptVerdict(entry, item)
-    before.push({ label, verdict })
+    const wasNotHeldOut =
+      entry?.source === 'SCORE_SOURCE_LEARNED' && entry.outcome === 'TEST_OUTCOME_CORRECT'
+    before.push({ label, verdict, isNotHeldOut: wasNotHeldOut })
+    const counted = countedAs(tried.get(image), item)
     now.set(image, {
       label,
-      verdict: (!isChanged && verdict) || triedVerdict(tried.get(image), item),
+      ...(!isChanged && verdict ? before.at(-1) : counted),
       isFitted: edit.isFitted(item),
       isTaught:
         /HELD_OUT|LEARNED/.test(entry?.source ?? '') || (edit.hasNewModel && isForTeaching(item)),

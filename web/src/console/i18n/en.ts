@@ -10,6 +10,7 @@ export const en = {
     question: 'Go live anyway?',
   },
   reason: 'Reason',
+  reasonOptional: 'Optional, because no station has run this product yet.',
   reasonHint: 'It is kept in the audit log.',
   uploading: 'Upload',
   checking: 'Check the files',

@@ -10,6 +10,7 @@ export const zh: typeof en = {
     question: '仍要投入生产吗？',
   },
   reason: '原因',
+  reasonOptional: '尚无工位运行过此产品，因此可以不填。',
   reasonHint: '将记入审计日志。',
   uploading: '上传',
   checking: '检查文件',

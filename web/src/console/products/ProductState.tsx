@@ -60,6 +60,7 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
   const summary = tested.value?.summary
   const { mistakes, notJudged = 0, relabelled = 0, problem } = summary ?? {}
   const mayHaveBad = Boolean(mistakes?.bad || mistakes?.pending)
+  const isUntested = Boolean(mistakes?.notHeldOut) && !mistakes?.good
   const needsReplays = (tested.value ?? tested.error) && !mayHaveBad
   const replays = useResource(
     needsReplays ? apiURL('/v1/replays', { query: { recipe: name, page_size: 50 } }) : undefined,
@@ -67,7 +68,7 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
   const ofCollection = mistakes && (
     <>
       {withLimits ? <CountsWithLimits summary={summary!} /> : <MistakeCounts now={mistakes} />}{' '}
-      {!mayHaveBad && <span>{text.untested}</span>}{' '}
+      {!mayHaveBad && !isUntested && <span>{text.untested}</span>}{' '}
       {notJudged > 0 && <b>{text.notJudged(notJudged)}</b>} {problem && <b>{text.testStopped}</b>}{' '}
       {relabelled > 0 && <b>{text.teachAgain}</b>}
     </>
@@ -76,7 +77,7 @@ export function ProductQuality({ recipe, tested, isTaught, withLimits }: Quality
   if (!replays) return null
   const measured = lastMeasured(replays, recipe)
   if (measured?.isCurrent) return <QualityCounts counts={measured.counts} withLimits={withLimits} />
-  if (mistakes?.good) return ofCollection
+  if (mistakes?.good || isUntested) return ofCollection
   if (isTaught) return <TaughtQuality product={name} withLimits={withLimits} />
   if (measured) {
     return (

@@ -7,6 +7,7 @@ import { useShownSet } from '../collection/context.ts'
 import { useDraftMistakes } from '../collection/MistakeCounts.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { cannotBeOverridden } from '../versions/api.ts'
 import { texts } from './i18n/index.ts'
 
 export const useReleaseTexts = () => useTexts(texts).release
@@ -30,7 +31,7 @@ export function Refusal({
   const mistakes = useDraftMistakes({ recipe, draft: gateError.draft, isActive: true, user })
   const objections = check.value?.objections ?? []
   let why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
-  if (objections.some((it) => it.cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING')) why = ''
+  if (objections.some(cannotBeOverridden)) why = ''
   return (
     <div role="alert">
       <p className="error">

@@ -23,6 +23,7 @@ import {
 import { EscapeRates, OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
 import type { ClassScores, Thresholds } from '../../wire.gen.ts'
+import { useNeedsReason } from '../ui/useNeedsReason.ts'
 import { useTexts } from '../ui/useTexts.ts'
 
 interface Props {
@@ -124,6 +125,7 @@ export function Editor({
   const [edited, setDraft] = useState<Thresholds>()
   const draft = edited ?? current
   const [reason, setReason] = useState('')
+  const needsReason = useNeedsReason(report.recipe.name)
   const [accepted, setAccepted] = useState<Thresholds>()
   const [sent, setSent] = useState<Thresholds>()
   const { busy, error, gateError, run } = useRequest()
@@ -155,7 +157,7 @@ export function Editor({
   const ready =
     !busy &&
     (isMoved || !!report.draft) &&
-    reason.trim() !== '' &&
+    (reason.trim() !== '' || (!needsReason && regressions.length === 0)) &&
     (regressions.length === 0 || accepted === draft)
   const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
     report[reason] ? [text[reason](report[reason])] : [],

@@ -6,6 +6,7 @@ import { maxCommentLength } from '../../ui/TextPrompt.tsx'
 import { texts } from '../i18n/index.ts'
 import { ErrorText, Field } from './layout.tsx'
 import { UploadSteps } from './Steps.tsx'
+import { useNeedsReason } from './useNeedsReason.ts'
 import { useTexts } from './useTexts.ts'
 
 interface Props {
@@ -14,6 +15,8 @@ interface Props {
   submit: string
   /** Asks for the reason that the audit log keeps. */
   withReason?: boolean
+  /** The product that is changed. The reason is optional until a station has run that product. */
+  product?: string
   /** What the field of the reason starts with. */
   reason?: string
   /** A second way to send the form, beside the main button. */
@@ -30,6 +33,7 @@ export function FormDialog(props: Props) {
   const { t } = useApp()
   const text = useTexts(texts)
   const [reason, setReason] = useState(props.reason ?? '')
+  const needsReason = useNeedsReason(props.product)
   const { busy, error, uploaded, run, cancel } = useRequest()
   const close = () => {
     cancel()
@@ -44,9 +48,9 @@ export function FormDialog(props: Props) {
       <form onSubmit={send}>
         {children}
         {withReason && (
-          <Field label={text.reason} hint={text.reasonHint}>
+          <Field label={text.reason} hint={needsReason ? text.reasonHint : text.reasonOptional}>
             <input
-              required
+              required={needsReason}
               maxLength={maxCommentLength}
               value={reason}
               onChange={(event) => setReason(event.target.value)}

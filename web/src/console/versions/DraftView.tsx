@@ -163,6 +163,7 @@ function DraftDetails({ details, ...props }: Props) {
           title={text.drafts.discardTitle(draft.number)}
           submit={text.drafts.discard}
           withReason
+          product={recipe.name}
           onSubmit={discard}
           onClose={close}
         >

@@ -5,19 +5,21 @@ import { apiURL, longCall } from '../../api/routes.ts'
 import { withoutKeys } from '../../problems/pageWords.ts'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import type { Changed } from '../../problems/Warnings.tsx'
+import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type {
   CheckDraftResponse,
   DraftEffect,
   GetDraftResponse,
   Objection,
 } from '../../wire.gen.ts'
+import { itemURL } from '../collection/context.ts'
 import { useDraftMistakes } from '../collection/MistakeCounts.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { AcceptDialog, isAcceptable } from './AcceptDialog.tsx'
-import { linkTo, type TabProps } from './api.ts'
+import { cannotBeOverridden, linkTo, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 
@@ -46,9 +48,16 @@ export function ReleaseNotes({ notes }: Pick<CheckDraftResponse, 'notes'>) {
   return (
     <Note tone="warning">
       {notes.map((problem, i) => (
-        <p key={i}>
+        <div key={i}>
           <ProblemText problem={problem} withoutLink />
-        </p>
+          {problem.params.items && (
+            <div className="versions-noted-images">
+              {problem.params.items.split(' ').map((id) => (
+                <QueuedImage key={id} alt="" src={itemURL(problem.params.test_set, { id }, 240)} />
+              ))}
+            </div>
+          )}
+        </div>
       ))}
     </Note>
   )
@@ -130,6 +139,7 @@ function ReleaseDialog(props: Checked & { accepts: boolean; onClose(wasRefused: 
       title={(override ? text.overrideTitle : text.title)(details.draft.number)}
       submit={override ? text.overrideAction : text.action}
       withReason
+      product={override ? undefined : props.recipe.name}
       // An override needs a reason of its own.
       reason={override ? '' : withoutKeys(details.draft.reason)}
       onSubmit={(reason) => submit(reason)}
@@ -225,7 +235,7 @@ export function Release(props: Props) {
   const objections = check?.objections ?? []
   const canAccept = objections.length > 0 && objections.every(isAcceptable)
   const needsAdmin = objections.some((it) => it.byRule) && user.identity.role !== 'admin'
-  const isFinal = objections.some((it) => it.cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING')
+  const isFinal = objections.some(cannotBeOverridden)
   const needsAuthor = !draft.authenticated && effects.some((it) => it.rule?.otherApprover)
   const needsReplay =
     Boolean(check?.pendingTestSets.length) ||

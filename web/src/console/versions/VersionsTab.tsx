@@ -59,6 +59,7 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
       title={retired ? text.bringBackTitle(recipe.name) : text.title(to.number)}
       submit={retired ? text.bringBack : text.action}
       withReason
+      product={recipe.name}
       onSubmit={submit}
       onClose={onClose}
     >
@@ -82,6 +83,7 @@ function RetireDialog({ recipe, user, reload, onClose }: DialogProps) {
       title={text.title(recipe.name)}
       submit={text.action}
       withReason
+      product={recipe.name}
       onSubmit={submit}
       onClose={onClose}
     >

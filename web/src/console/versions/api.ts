@@ -6,6 +6,7 @@ import type {
   Draft,
   Identity,
   ModelRef,
+  Objection,
   Recipe,
   Release,
   Revision,
@@ -66,6 +67,10 @@ export function go(link: string): void {
 
 export const saveDraft = async (body: SaveDraftRequest) =>
   (await longCall('POST /v1/drafts', { body })).draft
+
+/** Good parts would not pass, so there is nothing to consent to. */
+export const cannotBeOverridden = ({ cause }: Objection) =>
+  cause === 'OBJECTION_CAUSE_OTHER_PREPROCESSING' || cause === 'OBJECTION_CAUSE_OUTDATED_TOOL'
 
 export const isRetirement = (revision?: Revision) => revision?.digest === 'retired'
 

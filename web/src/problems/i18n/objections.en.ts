@@ -29,7 +29,7 @@ export const objections = {
   GATE_CALLS_ELSEWHERE: (p: Params) =>
     `In ${count(p.count, 'image')} it misses the confirmed defect, although it flags another.`,
   GATE_OTHER_REASON: (p: Params) =>
-    `It still stops ${count(p.count, 'bad image')}, but no longer for a fault that the active version reports there. Nobody has marked which fault is the real one.`,
+    `The new version still stops ${count(p.count, 'bad image')}, but for another fault than before. Nobody has marked which fault is the real one.`,
   GATE_REFUSES_IMAGES: (p: Params) =>
     `It refuses ${count(p.count, 'image')} with a confirmed defect, for example because of the size.`,
   GATE_CHANGES_CLASSES: (p: Params) =>
@@ -60,6 +60,16 @@ export const objections = {
     `After this change, no part passes at ${p.cameras} until you confirm the checks there with a known part. Have a good part ready before you release it.`,
   GATE_OTHER_BACKGROUND: (p: Params) =>
     `Version ${p.version} of the model ${p.model} was taught with ${backgrounds[p.taught]}, but would now see another background, and would stop good parts. Teach it again, or roll back to the product version that had this model.`,
+  GATE_OTHER_CROP: (p: Params) =>
+    `Version ${p.version} of the model ${p.model} has learned crops of ${p.taught}, but would now get ${p.given}, and would stop good parts. Teach it again, or go back to the region’s earlier size.`,
+  GATE_OTHER_MARGIN: (p: Params) =>
+    `Version ${p.version} of the model ${p.model} was taught with a narrower margin around each object, and would stop good parts. Teach it again, or go back to the earlier margin.`,
+  GATE_OTHER_LOCATING: (p: Params) =>
+    `The part would be located in another way than when version ${p.version} of the model ${p.model} was taught, so the model would stop good parts. Teach it again, or locate the part as before.`,
+  GATE_OUTDATED_TOOL: (p: Params) =>
+    `The check ${p.tool} comes from an earlier version of Assay, so no part would pass. Use a version in which that check is converted.`,
+  GATE_BLIND_MODEL: (p: Params) =>
+    `The check ${p.tool || p.model} can stop no part, because none of its model’s classes can fail a part or send it to review. Give a class a threshold, add a check of each object, or remove the check.`,
   GATE_DROPS_TEST_SETS: (p: Params) =>
     `It would no longer replace ${p.recipes}, and so would lose the images that it inherits. Undo that edit.`,
   REJECTS_GOOD_PARTS: (p: Params) =>

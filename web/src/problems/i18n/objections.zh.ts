@@ -20,7 +20,7 @@ export const objections: typeof en = {
   GATE_PASSES_DEFECTS: (p) => `它会漏检 ${p.count} 张不良图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_OTHER_REASON: (p) =>
-    `它仍会拦下 ${p.count} 张不良图像，但不再报出当前版本在其中报出的某个问题。还没有人标出哪个才是真正的缺陷。`,
+    `新版本仍会拦下 ${p.count} 张不良图像，但报出的问题与之前不同。还没有人标出哪个才是真正的缺陷。`,
   GATE_REFUSES_IMAGES: (p) => `它拒绝判定 ${p.count} 张有已确认缺陷的图像，例如因为尺寸不符。`,
   GATE_CHANGES_CLASSES: (p) =>
     `当前版本分类正确的 ${p.count} 张图像会被分到错误的类别：${p.images}`,
@@ -48,6 +48,16 @@ export const objections: typeof en = {
     `此更改生效后，须先在 ${p.cameras} 用已知工件确认检查项，否则没有工件能通过。发布前请备好一个良品。`,
   GATE_OTHER_BACKGROUND: (p) =>
     `模型 ${p.model} 的版本 ${p.version} 示教时的状态是“${backgrounds[p.taught]}”，现在却会看到不同的背景，良品将被拦下。请重新示教，或回滚到使用该模型的产品版本。`,
+  GATE_OTHER_CROP: (p) =>
+    `模型 ${p.model} 的版本 ${p.version} 学习的是 ${p.taught} 的裁剪图，现在却会得到 ${p.given} 的裁剪图，良品将被拦下。请重新示教，或恢复区域原来的大小。`,
+  GATE_OTHER_MARGIN: (p) =>
+    `模型 ${p.model} 的版本 ${p.version} 示教时每个物体周围的边距更窄，良品将被拦下。请重新示教，或恢复原来的边距。`,
+  GATE_OTHER_LOCATING: (p) =>
+    `工件的定位方式与模型 ${p.model} 的版本 ${p.version} 示教时不同，良品将被拦下。请重新示教，或恢复原来的定位方式。`,
+  GATE_OUTDATED_TOOL: (p) =>
+    `检查项 ${p.tool} 来自 Assay 的早期版本，因此没有工件能通过。请使用该检查项已转换的版本。`,
+  GATE_BLIND_MODEL: (p) =>
+    `检查项 ${p.tool || p.model} 无法拦下任何工件，因为其模型没有任何类别能判为不合格或送去复核。请为某个类别设定阈值，添加对每个物体的检查，或删除该检查项。`,
   GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的图像。请撤销该项修改。`,
   REJECTS_GOOD_PARTS: (p) =>
     `被报出的工件不经复判即判为不良${ofClass(p.class)}，因此约 ${p.percent} % 的良品会被判为不良（按 ${p.parts} 件测得）。`,

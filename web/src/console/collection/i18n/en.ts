@@ -8,10 +8,13 @@ export const en = {
     onlyBad: (missed: string) => `Missed ${missed}`,
     onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
     untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
+    nothingHeldOut: (n: number) =>
+      `Untested: the model has learned all labelled images (${n}), and has no held-out result for them.`,
     aside: (notes: string[]) => `(${notes.join(', ')})`,
     notes: {
       fitted: (n: number) => `limits set from ${n} of these images`,
       taught: (n: number) => `${n} taught`,
+      notHeldOut: (n: number) => `${n} taught and not counted`,
       badFromLine: (n: number) => `${n} bad from the line`,
       pending: (n: number) => `${n} not tested yet`,
     },

@@ -7,10 +7,12 @@ export const zh: typeof en = {
     onlyBad: (missed) => `漏检 ${missed}`,
     onlyGood: (falseCalls) => `误报 ${falseCalls}`,
     untested: (n) => `尚未测试的已标注图像：${n} 张。`,
+    nothingHeldOut: (n) => `未经测试：模型已学习全部 ${n} 张已标注图像，且没有这些图像的留出结果。`,
     aside: (notes) => `（${notes.join('，')}）`,
     notes: {
       fitted: (n) => `其中 ${n} 张图像曾用于设定限值`,
       taught: (n) => `${n} 张用于示教`,
+      notHeldOut: (n) => `${n} 张用于示教而未计入`,
       badFromLine: (n) => `${n} 张不良图像来自产线`,
       pending: (n) => `${n} 张尚未测试`,
     },

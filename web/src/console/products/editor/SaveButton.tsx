@@ -108,6 +108,7 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
       title={text.title(name)}
       submit={isNew ? text.create : text.release}
       withReason
+      product={isNew ? undefined : name}
       reason={saving.reason ?? (isNew ? text.firstReason : '')}
       alternative={isNew ? undefined : { submit: text.keep, onSubmit: keep }}
       onSubmit={release}

@@ -30,7 +30,7 @@ export interface Judged {
   image: StripImage
   verdict: Verdict
   /** How the node counts an image of the collection, for as long as the image keeps that label. */
-  counted?: { verdict: Verdict; label: string }
+  counted?: { verdict: Verdict; label: string; isNotHeldOut: boolean }
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
@@ -43,6 +43,15 @@ export type Judge = (
   signal: AbortSignal,
   sketch?: boolean,
 ) => Promise<TryImageResponse>
+
+export const verdictsOf = (response?: TryImageResponse): Pick<Judged, 'verdict' | 'counted'> => ({
+  verdict: parseVerdict(response?.judgement.verdict ?? ''),
+  counted: response && {
+    verdict: parseVerdict(response.countedVerdict),
+    label: response.countedLabel,
+    isNotHeldOut: response.notHeldOut,
+  },
+})
 
 export const nameOf = (image: StripImage) =>
   'file' in image ? pathOf(image.file) : (image.name ?? '')
@@ -69,11 +78,7 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
       // oxlint-disable-next-line react/immutability -- a cache, whose growth setCount renders
       results.set(image, {
         image,
-        verdict: parseVerdict(judgement?.verdict ?? ''),
-        counted: response && {
-          verdict: parseVerdict(response.countedVerdict),
-          label: response.countedLabel,
-        },
+        ...verdictsOf(response),
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
         light: judgement?.imageStats
@@ -336,7 +341,7 @@ export function Sample(props: SampleProps) {
       onClick={onShow}
     >
       {picture instanceof File ? (
-        <FileThumbnail file={picture} />
+        <FileThumbnail file={picture} width={thumbnailWidth} />
       ) : (
         <QueuedImage lazy src={picture} alt="" />
       )}
@@ -357,7 +362,7 @@ export function Sample(props: SampleProps) {
 }
 
 /** It decodes its file only when it comes into view: a folder may have thousands. */
-const FileThumbnail = memo(({ file }: { file: File }) => {
+export const FileThumbnail = memo(({ file, width }: { file: File; width: number }) => {
   const ref = useRef<HTMLCanvasElement>(null)
   useEffect(() => {
     const canvas = ref.current!
@@ -370,13 +375,10 @@ const FileThumbnail = memo(({ file }: { file: File }) => {
       if (!isIntersecting) return
       observer.disconnect()
       // The verdict says that a file cannot be read.
-      decodeImage(file, { resizeWidth: thumbnailWidth, resizeQuality: 'medium' }).then(
-        draw,
-        () => {},
-      )
+      decodeImage(file, { resizeWidth: width, resizeQuality: 'medium' }).then(draw, () => {})
     })
     observer.observe(canvas)
     return () => observer.disconnect()
-  }, [file])
+  }, [file, width])
   return <canvas ref={ref} width={1} height={1} />
 })

@@ -5,8 +5,11 @@ import { valueName } from '../../../../i18n/index.ts'
 import { ProblemText } from '../../../../problems/ProblemText.tsx'
 import type { Verdict } from '../../../../state/item.ts'
 import { Dialog } from '../../../../ui/Dialog.tsx'
+import { Fold } from '../../../../ui/Fold.tsx'
 import type { FittedSettings, LimitOutlier, ProposedLimits } from '../../../../wire.gen.ts'
 import { filters } from '../../../collection/images.ts'
+import { MistakeCounts } from '../../../collection/MistakeCounts.tsx'
+import type { Mistake } from '../../../collection/mistakes.ts'
 import { ErrorText, Note } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { ChangeList } from '../../../versions/ChangeList.tsx'
@@ -19,6 +22,7 @@ import { keysAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import { kindOf } from '../toolKinds.ts'
 import { valueAt } from '../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
+import { MoveQuestion } from './MoveQuestion.tsx'
 import './style.css'
 import { minImages, useLimits, type Limits } from './useLimits.ts'
 
@@ -44,6 +48,11 @@ export function LimitsButton({ disabled }: { disabled: boolean }) {
   )
 }
 
+interface Listed {
+  image: StripImage
+  verdict?: Verdict
+}
+
 function LimitsDialog({ onClose }: { onClose(): void }) {
   const { t } = useApp()
   const text = useTexts(texts)
@@ -58,22 +67,27 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
     changeText(() => proposal!.yaml)
     onClose()
   }
-  const list = (title: string, images: { image: StripImage; verdict?: Verdict }[]) => (
-    <div role="group" aria-label={title}>
-      <Note tone={images.length > 0 ? 'warning' : 'neutral'}>{title}</Note>
-      <div className="limit-images">
-        {images.map(({ image, verdict }, i) => (
-          <Sample
-            key={i}
-            {...{ image, verdict }}
-            name={nameOf(image)}
-            current={false}
-            onShow={() => show(image)}
-          />
-        ))}
+  const list = (title: string, images: Listed[], mistake?: Mistake) =>
+    images.length > 0 && (
+      <div role="group" aria-label={title}>
+        <b>{title}</b>
+        <div className="limit-images">
+          {images.map(({ image, verdict }, i) => (
+            <Sample
+              key={i}
+              {...{ image, verdict, mistake }}
+              name={nameOf(image)}
+              current={false}
+              onShow={() => show(image)}
+            />
+          ))}
+        </div>
       </div>
-    </div>
-  )
+    )
+  // A consent holds for the settings that were on the screen, and not for those of a later attempt.
+  const [accepted, setAccepted] = useState<string[]>([])
+  const moves = outcome ? proposal!.choices.filter(({ move }) => move) : []
+  const isAccepted = ({ tool, patch }: FittedSettings) => accepted.includes(tool + patch)
   const laterStep = proposal ? text.trying : text.measuring
   const step = limits.isChoosing ? text.choosing : laterStep
   const emptyChecks = [...new Set(outcome?.stopped.flatMap((it) => it.emptyChecks))]
@@ -84,13 +98,6 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
   return (
     <Dialog title={text.title} className="limits-dialog" persistent onClose={onClose}>
       {good.length < minImages && <p>{text.needsImages(minImages, good.length)}</p>}
-      {emptyChecks.map((check) => (
-        <Note key={check} tone="warning">
-          <b>{text.findsNothing(check, stoppedBy(check).length, good.length)}</b> {remedyFor(check)}
-        </Note>
-      ))}
-      {proposal && <Changes limits={limits} />}
-      {proposal && <LeftOut limits={limits} onShow={show} />}
       {limits.pending && (
         <p role="status">
           {step}{' '}
@@ -99,17 +106,38 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
       )}
       {outcome && (
         <>
+          <p className="limits-result">
+            <MistakeCounts
+              now={{ ...outcome.after, fitted: proposal!.usedImages }}
+              before={outcome.before}
+            />
+          </p>
           {bad.length === 0 && <Note tone="warning">{text.noBadImages}</Note>}
-          {bad.length > 0 &&
-            list(text.escapes(outcome.escapes.length, bad.length), outcome.escapes)}
-          {list(text.stopped(outcome.stopped.length, good.length), outcome.stopped)}
-          {outcome.notTried.length > 0 &&
-            list(text.notTried(outcome.notTried.length), outcome.notTried)}
-          {proposal!.usedImages > 0 && (
-            <p className="muted">{text.sameImages(proposal!.usedImages)}</p>
-          )}
+          {emptyChecks.map((check) => (
+            <Note key={check} tone="warning">
+              <b>{text.findsNothing(check, stoppedBy(check).length, good.length)}</b>{' '}
+              {remedyFor(check)}
+            </Note>
+          ))}
+          {moves.map((it) => (
+            <MoveQuestion
+              key={it.tool}
+              check={it.tool}
+              move={it.move!}
+              image={good[it.move!.image].image}
+              isAccepted={isAccepted(it)}
+              onAnswer={(accepts) =>
+                accepts ? setAccepted([...accepted, it.tool + it.patch]) : limits.keepEdge(it.tool)
+              }
+            />
+          ))}
+          {list(text.escapes(outcome.escapes.length, bad.length), outcome.escapes, 'missed')}
+          {list(text.stopped(outcome.stopped.length, good.length), outcome.stopped, 'flagged')}
+          {list(text.notTried(outcome.notTried.length), outcome.notTried)}
         </>
       )}
+      {proposal && <LeftOut limits={limits} onShow={show} />}
+      {proposal && <Changes limits={limits} />}
       <ErrorText error={failed?.error} />
       <div className="button-row end">
         {failed && (
@@ -122,7 +150,7 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
         </button>
         <button
           className="button-primary"
-          disabled={!outcome || proposal!.yaml === edit.yaml}
+          disabled={!outcome || proposal!.yaml === edit.yaml || !moves.every(isAccepted)}
           onClick={apply}
         >
           {text.apply}
@@ -145,7 +173,7 @@ function gainOf({ before, after }: FittedSettings, { gains }: typeof texts.en): 
 function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
   const text = useTexts(texts)
   const { edit } = useEditing()
-  const { tools, choices, yaml } = proposal!
+  const { tools, choices, yaml, usedImages } = proposal!
   const namesOf = (has: (it: ProposedLimits) => boolean) =>
     tools.flatMap((it) => (has(it) ? it.tool || text.imageLimits : [])).join(', ')
   const used = new Set(tools.flatMap(({ images }) => images)).size
@@ -159,24 +187,26 @@ function Changes({ limits: { proposal, outcome } }: { limits: Limits }) {
   const cameras = outcome?.stoppedCameras.join(', ')
   return (
     <>
-      <p>
-        {used > 0 && <b>{text.basis(used)}</b>} {text.kept}
-      </p>
-      {choices.map((it) => (
-        <p key={it.tool}>
-          <b>{text.otherSettings(it.tool)}</b> {gainOf(it, text)}
-        </p>
-      ))}
-      <ChangeList before={{ yaml: edit.yaml, templates: [] }} after={{ yaml, templates: [] }} />
       {tooFew && <Note tone="warning">{text.tooFew(tooFew, minImages)}</Note>}
       {conflicts && <Note tone="warning">{text.conflicts(conflicts)}</Note>}
-      {cameras ? (
+      {cameras && (
         <Note tone="warning">
           <ProblemText problem={{ code: 'GATE_NEEDS_KNOWN_PART', params: { cameras } }} />
         </Note>
-      ) : (
-        withoutCamera && <p className="muted">{text.everyCamera(withoutCamera)}</p>
       )}
+      <Fold title={text.numbers}>
+        <p>
+          {used > 0 && text.basis(used)} {text.kept}
+        </p>
+        {choices.map((it) => (
+          <p key={it.tool}>
+            <b>{text.otherSettings(it.tool)}</b> {gainOf(it, text)}
+          </p>
+        ))}
+        <ChangeList before={{ yaml: edit.yaml, templates: [] }} after={{ yaml, templates: [] }} />
+        {usedImages > 0 && <p className="muted">{text.sameImages(usedImages)}</p>}
+        {!cameras && withoutCamera && <p className="muted">{text.everyCamera(withoutCamera)}</p>}
+      </Fold>
     </>
   )
 }

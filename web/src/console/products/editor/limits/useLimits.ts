@@ -3,10 +3,12 @@
 import { useMemo, useState } from 'react'
 import { RefusedError } from '../../../../api/http.ts'
 import { longCall } from '../../../../api/routes.ts'
-import { parseVerdict } from '../../../../state/item.ts'
 import type { TestItem, TryImageResponse } from '../../../../wire.gen.ts'
-import { filters } from '../../../collection/images.ts'
+import { filters, labelOf } from '../../../collection/images.ts'
+import { countMistakes } from '../../../collection/mistakes.ts'
+import { countedAs } from '../../../collection/useStripMistakes.ts'
 import { isRecorded, toEdited, toForm, tryImage, type StripImage } from '../../try/api.ts'
+import { verdictsOf } from '../../try/Filmstrip.tsx'
 import { useAnswer } from '../../try/useAnswer.ts'
 import { useEditing } from '../context.ts'
 import { addToolOrigin, originOf } from '../origin.ts'
@@ -26,12 +28,14 @@ interface Labelled {
 type Responses = (TryImageResponse | undefined)[]
 
 export function useLimits() {
-  const { edit, recipe, template, collection } = useEditing()
+  const { edit, recipe, template, collection, strip } = useEditing()
   // The line may add images meanwhile, but the node's answers refer to the images by their positions.
   const [all] = useState(() => [...collection.items].map(([image, item]) => ({ image, item })))
   const good = all.filter(({ item }) => filters.good(item))
   const bad = all.filter(({ item }) => filters.bad(item))
   const [included, setIncluded] = useState<StripImage[]>([])
+  // The checks for which the person has declined another edge.
+  const [keepEdges, setKeepEdges] = useState<string[]>([])
   const [progress, setProgress] = useState(0)
 
   const factsOfItem = ({ reference, view }: TestItem) =>
@@ -47,7 +51,7 @@ export function useLimits() {
     }))
     const files = labelled.flatMap(({ image }) => ('file' in image && !image.stored ? image : []))
     const testSet = labelled.find(({ image }) => image.stored)?.image.stored?.testSet
-    const request = { edited: toEdited(edit), images, testSet, optics: template.optics }
+    const request = { edited: toEdited(edit), images, testSet, optics: template.optics, keepEdges }
     const response = await longCall('POST /v1/recipes/fit', {
       body: toForm(request, edit.templates, files),
       signal,
@@ -59,7 +63,7 @@ export function useLimits() {
     }
   }
   const chosen = useAnswer(
-    useMemo(() => (good.length < minImages ? undefined : choose), [edit.yaml]),
+    useMemo(() => (good.length < minImages ? undefined : choose), [edit.yaml, keepEdges]),
   )
 
   /** An image that the node refuses, for example because it was just removed, gets no response. */
@@ -126,6 +130,17 @@ export function useLimits() {
   const propose = (signal: AbortSignal) => ask(measured.value!, signal)
   const proposed = useAnswer(useMemo(() => measured.value && propose, [measured.value, included]))
 
+  /** The filmstrip has judged most images with the present settings already. */
+  const countPresent = async (images: Labelled[], signal: AbortSignal) => {
+    const known = new Map(strip.judged.map((it) => [it.image, it]))
+    const rest = images.filter(({ image }) => !known.has(image))
+    const responses = await tryAll(edit.yaml, rest, signal)
+    return images.flatMap((it) => {
+      const response = responses[rest.indexOf(it)]
+      const tried = known.get(it.image) ?? (response && verdictsOf(response))
+      return tried ? { label: labelOf(it.item), ...countedAs(tried, it.item) } : []
+    })
+  }
   const test = async (signal: AbortSignal) => {
     const { yaml } = proposed.value!
     const { problems, stoppedCameras } = await longCall('POST /v1/recipes/check', {
@@ -137,11 +152,14 @@ export function useLimits() {
     const responses = await tryAll(yaml, labelled, signal)
     const judged = labelled.map((it, i) => ({
       ...it,
-      verdict: responses[i] && parseVerdict(responses[i].judgement.verdict),
+      label: labelOf(it.item),
+      ...countedAs(responses[i] && verdictsOf(responses[i]), it.item),
       emptyChecks: responses[i] ? checksThatFindNothing(responses[i].judgement) : [],
     }))
     return {
       stoppedCameras,
+      before: countMistakes(await countPresent(labelled, signal)),
+      after: countMistakes(judged.filter(({ verdict }) => verdict)),
       escapes: judged.slice(0, bad.length).filter(({ verdict }) => verdict === 'PASS'),
       stopped: judged.slice(bad.length).filter(({ verdict }) => verdict && verdict !== 'PASS'),
       notTried: judged.filter(({ verdict }) => !verdict),
@@ -153,6 +171,7 @@ export function useLimits() {
   const pending = steps.some((it) => it.pending)
   return {
     ...{ good, bad, included, setIncluded, progress, pending },
+    keepEdge: (check: string) => setKeepEdges([...keepEdges, check]),
     isChoosing: chosen.pending,
     failed: steps.find(({ error }) => error),
     proposal: proposed.value,

@@ -10,6 +10,14 @@ export const en = {
   trying: 'Trying the new limits on all labelled images…',
   basis: (n: number) => `These limits come from ${count(n, 'good image')}.`,
   kept: 'Settings and limits that you chose, expected counts, texts and sizes in millimetres stay as they are.',
+  numbers: 'The new settings and limits',
+  move: {
+    question: (check: string) => `Should the check ${check} measure another edge?`,
+    why: 'The counts above are those of the new edge. Use it only if it is the edge that you mean, because a wrong edge can stop these images by chance.',
+    picture: 'A good image with the present edge and the new edge',
+    accept: 'Use the new edge',
+    decline: 'Keep the present edge',
+  },
   otherSettings: (check: string) => `The images chose other settings for ${check}.`,
   gains: {
     escapes: (from: number, to: number) => `Bad images that pass: ${from} → ${to}.`,
@@ -22,7 +30,7 @@ export const en = {
     `The check ${check} finds nothing in ${n} of ${all} good images.`,
   remedies: byValue({
     gauge:
-      'Open a stopped image below. Move or enlarge the box until the edge lies inside it in every image, or choose another edge. Then set the limits again.',
+      'Open a stopped image below. If the edge lies outside the box, move or enlarge the box. If it lies inside, too few calipers agree on it, for example because of foam or a reflection, so move the box to a clearer part of the edge, or choose another edge. Then set the limits again.',
     colour_area:
       'Open a stopped image below. Move the box onto the colour, or click the colour again. Then set the limits again.',
   }),
