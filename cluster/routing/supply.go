@@ -44,11 +44,10 @@ func (r *Router) Supply(job inspection.Job, local inspection.Forecast, load insp
 		}
 		path := o.pathTo(p, q, now)
 		link := inspection.NetworkLink{Node: p.member.Name, MegabitsPerSecond: p.link.megabitsPerSecond()}
-		isInTime := path.latency() <= budget
-		if path.latency()-path.transfer <= budget && (!isInTime || path.transfer > path.peer.Each) {
+		if path.isLimitedByLink(budget) {
 			s.LimitingLinks = append(s.LimitingLinks, link)
 		}
-		if !isInTime {
+		if path.latency() > budget {
 			continue
 		}
 		speed := speedOf(max(path.peer.Each, path.transfer))
@@ -97,6 +96,11 @@ type path struct {
 }
 
 func (p path) latency() time.Duration { return p.reduce + p.roundTrip + p.transfer + p.peer.Takes }
+
+// isLimitedByLink reports whether the peer could judge more frames within the budget if its link were faster.
+func (p path) isLimitedByLink(budget time.Duration) bool {
+	return p.latency()-p.transfer <= budget && (p.latency() > budget || p.transfer > p.peer.Each)
+}
 
 // pathTo returns the path of the frame through a peer, in the form that is judged sooner.
 func (o *offer) pathTo(p *peerState, q *quote, now time.Time) path {

@@ -176,9 +176,7 @@ func (r *residency) queue() []*recipeEntry {
 	idleWait := r.roomToMake(used) > 0 || time.Now().Before(r.settledFrom)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ordersFirst := !r.startupDone && slices.ContainsFunc(r.demand.Ordered, func(name string) bool {
-		return r.active[name] != nil
-	})
+	ordersFirst := r.loadsOrdersFirst()
 	var needed, running, changed, idle []*recipeEntry
 	for _, name := range r.names() {
 		entry := r.active[name]
@@ -191,17 +189,12 @@ func (r *residency) queue() []*recipeEntry {
 		isNeeded := r.isNeeded(entry)
 		isRunning := r.isRunning(entry)
 		fits := r.shortfall(used, name) <= 0 && (isRunning || !ordersFirst)
-		switch {
-		case isNeeded && entry.isUnloaded():
-			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errLoading})
-		case !isNeeded && entry.isDue() && !fits && !(isRunning && entry.replacesLoaded):
-			r.setEntry(name, &recipeEntry{candidate: entry.candidate, err: errUnloaded})
-		}
+		r.reschedule(entry, isNeeded, fits || isRunning && entry.replacesLoaded)
 		switch entry = r.active[name]; {
 		case r.unsubmitted[name]:
 		case isNeeded:
 			needed = append(needed, entry)
-		case entry.isUnloaded() && !(fits && r.mayRefill(name)):
+		case r.staysUnloaded(entry, fits):
 		case isRunning:
 			running = append(running, entry)
 		case !entry.isUnloaded(): // New and changed recipes go before those that were unloaded or postponed.
@@ -214,6 +207,30 @@ func (r *residency) queue() []*recipeEntry {
 		r.endStartupIfServed()
 	}
 	return slices.Concat(needed, running, changed, idle)
+}
+
+// loadsOrdersFirst reports whether the node is starting, and a job order names one of its recipes. The caller must hold
+// mu.
+func (r *residency) loadsOrdersFirst() bool {
+	return !r.startupDone && slices.ContainsFunc(r.demand.Ordered, func(name string) bool {
+		return r.active[name] != nil
+	})
+}
+
+// reschedule makes an unloaded recipe due if it is needed, and puts off loading any other recipe that does not fit. The
+// caller must hold mu.
+func (r *residency) reschedule(entry *recipeEntry, isNeeded, fits bool) {
+	switch {
+	case isNeeded && entry.isUnloaded():
+		r.setEntry(entry.recipe.Name, &recipeEntry{candidate: entry.candidate, err: errLoading})
+	case !isNeeded && entry.isDue() && !fits:
+		r.setEntry(entry.recipe.Name, &recipeEntry{candidate: entry.candidate, err: errUnloaded})
+	}
+}
+
+// staysUnloaded reports whether a recipe that this node does not need is unloaded, and must not be reloaded now.
+func (r *residency) staysUnloaded(entry *recipeEntry, fits bool) bool {
+	return entry.isUnloaded() && !(fits && r.mayRefill(entry.recipe.Name))
 }
 
 // endStartupIfServed marks startup as done once every recipe that a station needs has finished loading. Unused recipes
