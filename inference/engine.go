@@ -180,7 +180,7 @@ func New(
 // inspection.ReasonReference.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if job.Origin == inspection.OriginGuest {
-		leave, err := e.guests.admit(e.forecast(&job))
+		leave, err := e.guests.admit(e.forecast(&job), job.Deadline)
 		if err != nil {
 			return inspection.Judgement{}, err
 		}

@@ -48,9 +48,8 @@ func TestAPeersBacklogMakesNoLocalLineLate(t *testing.T) {
 							Origin:   inspection.OriginGuest,
 							Deadline: time.Now().Add(time.Minute),
 						}
-						leave, err := accepted.admit(
-							d.batcher.Forecast(d.sessions[0], opts, opts.reservation(c.samples-1)),
-						)
+						f := d.batcher.Forecast(d.sessions[0], opts, opts.reservation(c.samples-1))
+						leave, err := accepted.admit(f, opts.Deadline)
 						if errors.Is(err, inspection.ErrOverloaded) {
 							continue
 						}
@@ -75,6 +74,17 @@ func TestAPeersBacklogMakesNoLocalLineLate(t *testing.T) {
 				t.Errorf("%s: the node accepted %d frames at once, want %d", name, most, c.atOnce)
 			}
 		})
+	}
+}
+
+func TestAGuestThatWouldBeLateIsDeclinedAtOnce(t *testing.T) {
+	var g guests
+	busy := inspection.Forecast{Wait: time.Hour, Takes: ms}
+	if _, err := g.admit(busy, time.Now().Add(time.Minute)); !errors.Is(err, inspection.ErrOverloaded) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	if _, err := g.admit(busy, time.Time{}); err != nil {
+		t.Errorf("without a deadline: got %v", err)
 	}
 }
 

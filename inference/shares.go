@@ -17,18 +17,28 @@ type guests struct {
 	inFlight int
 }
 
-var errDeclined = fmt.Errorf(
-	"%w: this node's own lines cannot wait for the frame, and its camera's node can judge it in time",
-	inspection.ErrOverloaded,
+var (
+	errNoGuestRoom = fmt.Errorf(
+		"%w: this node's own lines cannot wait for the frame, and its camera's node can judge it in time",
+		inspection.ErrOverloaded,
+	)
+	errLateGuest = fmt.Errorf(
+		"%w: the frame would be late here, and its camera's node can judge it in time",
+		inspection.ErrOverloaded,
+	)
 )
 
-// admit decides whether a further guest may run here, given the guest's forecast from Engine.forecast. If there is no
-// error, the caller must call `leave` when the frame has been judged.
-func (g *guests) admit(f inspection.Forecast) (leave func(), _ error) {
+// admit decides whether a further guest may run here, given the guest's forecast from Engine.forecast. A guest that
+// would be late is declined at once, while its camera's node still has time. If there is no error, the caller must call
+// `leave` when the frame has been judged.
+func (g *guests) admit(f inspection.Forecast, deadline time.Time) (leave func(), _ error) {
+	if !deadline.IsZero() && f.Done() > time.Until(deadline) {
+		return nil, errLateGuest
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if f.LimitsGuests && g.inFlight >= f.GuestRoom {
-		return nil, errDeclined
+		return nil, errNoGuestRoom
 	}
 	g.inFlight++
 	return func() {
