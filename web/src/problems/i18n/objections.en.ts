@@ -61,7 +61,7 @@ export const objections = {
   GATE_OTHER_BACKGROUND: (p: Params) =>
     `Version ${p.version} of the model ${p.model} was taught with ${backgrounds[p.taught]}, but would now see another background, and would stop good parts. Teach it again, or roll back to the product version that had this model.`,
   GATE_OTHER_CROP: (p: Params) =>
-    `Version ${p.version} of the model ${p.model} has learned crops of ${p.taught}, but would now get ${p.given}, and would stop good parts. Teach it again, or go back to the region’s earlier size.`,
+    `Version ${p.version} of the model ${p.model} has learned crops of ${p.taught}, but would now get ${p.given}, and would stop good parts. Teach it again, or go back to the box’s earlier size.`,
   GATE_OTHER_MARGIN: (p: Params) =>
     `Version ${p.version} of the model ${p.model} was taught with a narrower margin around each object, and would stop good parts. Teach it again, or go back to the earlier margin.`,
   GATE_OTHER_LOCATING: (p: Params) =>

@@ -164,7 +164,7 @@ export const warnings = {
   MODEL_UNVALIDATED: (p: Params) =>
     `Nobody has confirmed a defect that the model ${p.model} found. Inspect a bad part, and confirm its defect.`,
   REGION_PARTLY_SEEN: (p: Params) =>
-    `The model ${p.model} sees only the middle ${p.percent} % of the region ${p.region}, so it finds no defect in the rest. Draw the region in the shape of the model's input, or use a version of the model that does not crop.`,
+    `The model ${p.model} sees only the middle ${p.percent} % of the box ${p.region}, so it finds no defect in the rest. Draw the box in the shape of the model’s input, or use a version of the model that does not crop.`,
   MODEL_SKIPS_PIXELS: (p: Params) =>
     `The images are shrunk so much for the model ${p.model} that thin defects can be missed. Inspect them in tiles, or use a version of the model that shrinks with antialiasing.`,
   MODEL_CONTRADICTED: (p: Params) =>

@@ -135,7 +135,7 @@ export const warnings: typeof en = {
   MODEL_UNVALIDATED: (p) =>
     `模型 ${p.model} 报出的缺陷尚未有人确认。请检测一个不良品，并确认其缺陷。`,
   REGION_PARTLY_SEEN: (p) =>
-    `模型 ${p.model} 只能看到区域 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制区域，或改用不裁剪的模型版本。`,
+    `模型 ${p.model} 只能看到检查框 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制检查框，或改用不裁剪的模型版本。`,
   MODEL_SKIPS_PIXELS: (p) =>
     `图像为适应模型 ${p.model} 被大幅缩小，细小缺陷可能漏检。请分块检测，或改用带抗锯齿缩放的模型版本。`,
   MODEL_CONTRADICTED: (p) =>
@@ -172,7 +172,7 @@ export const warnings: typeof en = {
   CAMERA_OTHER_RECIPE: (p) =>
     `相机 ${p.camera} 正在检测 ${p.used}，但最近的作业指定的是 ${p.ordered}。请更正作业。`,
   CAMERA_FILLS_DISK: (p) =>
-    `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发，或降低其帧率。`,
+    `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发，或降低其拍摄频率。`,
   CAMERA_SENDS_OLD_IMAGES: (p) =>
     `相机 ${p.camera} 的最新图像比平时滞后 ${p.seconds} 秒。请检查相机是否在发送旧图像，或其时钟是否被调整。`,
   VIEW_CLAIMED_TWICE:

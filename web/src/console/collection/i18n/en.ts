@@ -9,7 +9,7 @@ export const en = {
     onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
     untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
     nothingHeldOut: (n: number) =>
-      `Untested: the model has learned all labelled images (${n}), and has no held-out result for them.`,
+      `Untested: the model has learned all labelled images (${n}), so none is left to test it.`,
     aside: (notes: string[]) => `(${notes.join(', ')})`,
     notes: {
       fitted: (n: number) => `limits set from ${n} of these images`,
