@@ -283,6 +283,12 @@ func TestAModelThatCropsItsInput(t *testing.T) {
 	want("middle 50 % of region label")
 	m.Manifest.Inputs[0].CropShare = 0.875
 	want("middle 38 % of region label")
+	r.Regions[0].Each = &inspection.ObjectRule{}
+	want("")
+	m.Manifest.Training.Images = make([]models.TrainingImage, 1)
+	want("does not check the size")
+	r.Regions[0].Each.Ranges = make([]inspection.ObjectRanges, 1)
+	want("")
 }
 
 func TestUprightNeedsADetectorThatGivesAngles(t *testing.T) {

@@ -12,7 +12,16 @@ import (
 // no errors, because a stored recipe must still run.
 func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warnings []inspection.Problem) {
 	for _, g := range r.Regions {
-		if tool == "" || g.Tool != tool || g.Each != nil {
+		if tool == "" || g.Tool != tool {
+			continue
+		}
+		if g.Each != nil {
+			if len(g.Each.Ranges) == 0 && len(m.TrainingImages()) > 0 {
+				const format = "recipe %s does not check the size of the objects in region %s, so a larger part, or two " +
+					"parts that touch, can pass: teach model %s again, which measures the good objects"
+				p := inspection.Problemf("OBJECT_SIZE_UNCHECKED", format, r.Name, g.Name, m.Ref.Name)
+				warnings = append(warnings, p.With("recipe", r.Name).With("region", g.Name))
+			}
 			continue
 		}
 		// A few pixels at the rim get lost in rounding, and are not worth a warning.

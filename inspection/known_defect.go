@@ -38,7 +38,7 @@ func (k KnownDefect) IsFoundBy(j *Judgement, d Defect) bool {
 			return false
 		}
 		marked := j.markedObjects(mark)
-		if object, known := j.objectOf(d); known {
+		if object, known := j.ObjectOf(d); known {
 			return slices.Contains(marked, object)
 		}
 		// The call for too few objects covers the whole region, but it cannot mean an object that was found.
@@ -109,8 +109,8 @@ func (d Defect) isTooFewObjects() bool {
 	return d.Class == ClassMissing && d.Count != nil || d.Class == ClassBelowLimit && isNumber
 }
 
-// objectOf returns the box of the object to which defect d belongs, and false if d belongs to no object.
-func (j *Judgement) objectOf(d Defect) (Box, bool) {
+// ObjectOf returns the box of the object to which defect d belongs, and false if d belongs to no object.
+func (j *Judgement) ObjectOf(d Defect) (Box, bool) {
 	for _, g := range j.Regions {
 		if g.Name == d.Region && d.Object >= 1 && d.Object <= len(g.Objects) {
 			return g.Objects[d.Object-1].Box, true

@@ -11411,6 +11411,14 @@ components:
         notPassed:
           type: boolean
           description: True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly.
+        markedObjects:
+          type: integer
+          description: The number of marked objects in a bad image, if the version checks objects. Each of them counts as a bad part.
+          format: int32
+        missedObjects:
+          type: integer
+          description: How many of the marked objects are not found. If there is one, the outcome is MISSED.
+          format: int32
       required:
         - item
         - outcome
@@ -11423,6 +11431,8 @@ components:
         - misclassified
         - marks
         - notPassed
+        - markedObjects
+        - missedObjects
     CollectionSummary:
       type: object
       properties:
@@ -13712,12 +13722,16 @@ components:
           type: integer
           description: The number of good parts that the model wrongly flagged.
           format: int32
+        ofObjects:
+          type: boolean
+          description: True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects.
       description: A model version's cross-validation results, at the threshold chosen during training. The counts are of physical parts, not images.
       required:
         - badParts
         - found
         - goodParts
         - falseCalls
+        - ofObjects
     Identity:
       type: object
       properties:
@@ -15477,7 +15491,7 @@ components:
           format: int32
         missed:
           type: integer
-          description: The number of bad images with the outcome MISSED.
+          description: The number of bad images and marked objects whose defect is not found. A call beside the mark finds nothing.
           format: int32
         good:
           type: integer
@@ -15506,7 +15520,14 @@ components:
           type: integer
           description: The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that it judges wrongly even so is counted.
           format: int32
-      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`.
+        ofObjects:
+          type: boolean
+          description: True if the version checks each object of an image.
+        badObjects:
+          type: integer
+          description: How many of `bad` are marked objects. The others are images.
+          format: int32
+      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`.
       required:
         - bad
         - missed
@@ -15517,6 +15538,8 @@ components:
         - taught
         - badFromLine
         - notHeldOut
+        - ofObjects
+        - badObjects
     ModbusLink:
       type: object
       properties:
@@ -18190,6 +18213,14 @@ components:
           type: integer
           description: How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
           format: int32
+        badParts:
+          type: integer
+          description: The number of bad parts in the defective images. An image is one part, except that each marked object is a part of its own. ReplayScore counts its misses and its escapes among these parts.
+          format: int32
+        badObjects:
+          type: integer
+          description: How many of bad_parts are marked objects.
+          format: int32
       description: The outcome of a replay. All counts are numbers of images.
       required:
         - images
@@ -18204,6 +18235,8 @@ components:
         - baselineLatency
         - fittedImages
         - changedClassOnly
+        - badParts
+        - badObjects
     ReplayScore:
       type: object
       properties:
@@ -20308,6 +20341,9 @@ components:
           type: integer
           description: The number of frames that had passed, but now await review because the candidate flags them.
           format: int32
+        ofObjects:
+          type: boolean
+          description: True if the model checks objects. new_bad and the misses then count marked objects instead of images.
       description: Compares a newly taught version, the candidate, with the active version of its model.
       required:
         - activeVersion
@@ -20320,6 +20356,7 @@ components:
         - reviewShare
         - lineParts
         - inReview
+        - ofObjects
     TeachingReport:
       type: object
       properties:
@@ -20342,6 +20379,9 @@ components:
           type: integer
           description: The number of good parts that the model wrongly flagged.
           format: int32
+        ofObjects:
+          type: boolean
+          description: True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects.
         boxes:
           type: integer
           description: The number of defects that are marked with a box in the training images.
@@ -20430,6 +20470,7 @@ components:
         - selected
         - goodParts
         - falseCalls
+        - ofObjects
         - boxes
         - grade
         - width
@@ -21139,6 +21180,13 @@ components:
         notHeldOut:
           type: boolean
           description: True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out.
+        markedObjects:
+          type: integer
+          description: As in CollectionImage, if the request names a test item.
+          format: int32
+        missedObjects:
+          type: integer
+          format: int32
       required:
         - judgement
         - regions
@@ -21151,6 +21199,8 @@ components:
         - countedVerdict
         - countedLabel
         - notHeldOut
+        - markedObjects
+        - missedObjects
     UnconfirmedImage:
       type: object
       properties:
@@ -21388,7 +21438,7 @@ components:
           format: int32
         callRate:
           type: number
-          description: The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
+          description: The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out. A part that the region stops without its model, as for an object at the border, counts for both versions.
           format: double
         parts:
           type: integer

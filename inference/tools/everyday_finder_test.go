@@ -88,15 +88,31 @@ func recolourWheel(p photo, factors [3]float64) tooltest.Frame {
 	return f
 }
 
+// darkestObject returns the lowest grey level among the objects that a finder hands on, or 255 if there are none.
+func darkestObject(t *testing.T, f tooltest.Frame, tool string) float64 {
+	checker := tooltest.Recipe(t, tool).Tools["t"].Checker
+	whole := inspection.Box{X2: float64(f.Pixels.Width), Y2: float64(f.Pixels.Height)}
+	level := 255.0
+	for _, o := range checker.(inspection.Finder).Objects(must(checker.Run(f.Crop(inspection.Region{Polygon: whole.Polygon()})))) {
+		level = min(level, o.GreyLevel)
+	}
+	return level
+}
+
 // The wheels are real, and their burns are painted. They are darker than the belt, as bright as the belt, or brighter.
+// The finder must report each of them, or hand it on with a grey level below the range that teaching would write.
 func TestEverydayFinderOnBurntWheels(t *testing.T) {
 	template := colourPhotos(t, "teach/fryum/train/good/000.jpg", 1)[0]
 	tool := must(template.Propose(t, wholeImage(template), firstFinder))
+	lowest := 0.78 * darkestObject(t, template.Frame, tool)
 	burns := [][3]float64{{0.1, 0.1, 0.1}, {0.3, 0.3, 0.3}, {0.45, 0.3, 0.2}, {0.5, 0.5, 0.5}, {0.7, 0.5, 0.4}}
 	for _, factors := range burns {
 		passed := 0
 		for _, p := range colourPhotos(t, "teach/fryum/test/good/00*", 10) {
-			if recolourWheel(p, factors).Judge(t, wholeImage(p), tool).Verdict == inspection.Pass {
+			burnt := recolourWheel(p, factors)
+			if burnt.Judge(t, wholeImage(p), tool).Verdict == inspection.Pass &&
+				darkestObject(t, burnt, tool) >= lowest {
+				t.Logf("%s passes with %v", p.name, burnt.Judge(t, wholeImage(p), tool).Regions[0].Values)
 				passed++
 			}
 		}

@@ -39,27 +39,26 @@ type groundSample struct {
 // darkest is the grey value below which a background says too little about the light to divide by it.
 const darkest = 32
 
+const (
+	gridSide = 16 // gridSide is the number of samples across a frame, and down a frame.
+	// A sample shows the background if its residual is at most leastLimit, or at most `safety` times the noise.
+	leastLimit, safety = 8, 3
+)
+
 // FitBackground fits the background to a grid of samples outside the ignored areas. It uses trimmed least squares, so
 // that objects do not bias it. The fit starts from the frame's border if fromBorder is set, which is needed if the part
 // may cover much of the frame.
 func FitBackground(frame Pyramid, level int, ignored []inspection.Area, fromBorder bool) Background {
-	const side, rounds, leastLimit, safety = 16, 3, 8, 3
+	const rounds = 3
 	b := Background{Frame: frame, unit: 4 / float64(frame[0].W+frame[0].H)}
-	samples := make([]groundSample, 0, side*side)
-	colours := make([]Colour, 0, side*side)
-	for i := range side * side {
-		x, y := i%side, i/side
-		p := inspection.Point{X: float64(x*(frame[0].W-1)) / (side - 1), Y: float64(y*(frame[0].H-1)) / (side - 1)}
-		if slices.ContainsFunc(ignored, func(a inspection.Area) bool { return a.Contains(p) }) {
-			continue
+	samples := b.sample(level, ignored, fromBorder)
+	colours := make([]Colour, 0, len(samples))
+	for i := range samples {
+		if samples[i].trusted {
+			colours = append(colours, samples[i].colour)
 		}
-		s := groundSample{terms: b.terms(p), colour: frame.ColourAt(level, p)}
-		if s.trusted = !fromBorder || x%(side-1) == 0 || y%(side-1) == 0; s.trusted {
-			colours = append(colours, s.colour)
-		}
-		samples = append(samples, s)
 	}
-	if len(colours) < side {
+	if len(colours) < gridSide {
 		return FitBackground(frame, level, nil, fromBorder)
 	}
 	for k, v := range MedianColour(colours) {
@@ -79,6 +78,57 @@ func FitBackground(frame Pyramid, level int, ignored []inspection.Area, fromBord
 		return flat
 	}
 	return b
+}
+
+// sample returns the points of the grid that lie outside the ignored areas. If fromBorder is set, only those on the
+// frame's border are trusted.
+func (b *Background) sample(level int, ignored []inspection.Area, fromBorder bool) []groundSample {
+	const last = gridSide - 1
+	samples := make([]groundSample, 0, gridSide*gridSide)
+	for i := range gridSide * gridSide {
+		x, y := i%gridSide, i/gridSide
+		p := inspection.Point{X: float64(x*(b.Frame[0].W-1)) / last, Y: float64(y*(b.Frame[0].H-1)) / last}
+		if !slices.ContainsFunc(ignored, func(a inspection.Area) bool { return a.Contains(p) }) {
+			samples = append(samples, groundSample{
+				terms:   b.terms(p),
+				colour:  b.Frame.ColourAt(level, p),
+				trusted: !fromBorder || x%last == 0 || y%last == 0,
+			})
+		}
+	}
+	return samples
+}
+
+// FitNear fits the background of b's frame again, and starts from an expected colour. It uses least trimmed squares on a
+// quarter of the samples, so it also works if half of the frame shows something else. FitBackground then returns a slope
+// between the two colours, or takes the wrong one.
+//
+// The result isCloser is true if the new fit explains its quarter of the samples far better than b explains any quarter.
+// The other arguments must be those with which b was fitted.
+func (b Background) FitNear(expected Colour, level int, ignored []inspection.Area) (near Background, isCloser bool) {
+	const rounds, rounding = 4, 2
+	samples := b.sample(level, ignored, false)
+	if len(samples) < gridSide {
+		return b, false
+	}
+	quartile := func(fit *Background) int {
+		fit.measure(samples)
+		var residuals Histogram
+		for i := range samples {
+			residuals[saturate(samples[i].residual)]++
+		}
+		return int(residuals.Quantile(0.25))
+	}
+	near = Background{Frame: b.Frame, unit: b.unit}
+	for k, v := range expected {
+		near.channels[k][0] = float64(v)
+	}
+	near.refit(samples, quartile(&near), true)
+	for range rounds {
+		near.refit(samples, max(leastLimit, safety*quartile(&near)), true)
+	}
+	isCloser = 2*quartile(&near)+rounding < quartile(&b)
+	return near, isCloser
 }
 
 // measure sets each sample's residual, and b.Noise.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // SetLimit returns a recipe's YAML with a new value for a limit in a section that the recipe has. For example, the key
@@ -21,6 +23,25 @@ func SetLimit(text []byte, key string, numbers ...float64) ([]byte, error) {
 // SetObjectKey is like SetLimit for a key below `each` in the named region, such as "size_px".
 func SetObjectKey(text []byte, region, key string, numbers ...float64) ([]byte, error) {
 	return setScalars(text, []string{"regions", region, "each", key}, formatNumbers(numbers)...)
+}
+
+// SetObjectRanges is like SetObjectKey for the key "ranges", whose whole value it replaces.
+func SetObjectRanges(text []byte, region string, all []inspection.ObjectRanges) ([]byte, error) {
+	var entries []string
+	for _, r := range all {
+		var keys []string
+		if r.Class != 0 {
+			keys = append(keys, "number: "+strconv.Itoa(r.Class))
+		}
+		for _, measure := range inspection.ObjectMeasures() {
+			if limits, isLimited := r.Limits[measure]; isLimited {
+				ends := formatNumbers([]float64{limits.Min, limits.Max})
+				keys = append(keys, fmt.Sprintf("%s: [%s, %s]", rangeKeyOf[measure].name, ends[0], ends[1]))
+			}
+		}
+		entries = append(entries, "{"+strings.Join(keys, ", ")+"}")
+	}
+	return setScalars(text, []string{"regions", region, "each", "ranges"}, "["+strings.Join(entries, ", ")+"]")
 }
 
 func formatNumbers(numbers []float64) (written []string) {
@@ -48,7 +69,7 @@ func setScalars(text []byte, path []string, written ...string) ([]byte, error) {
 		setting = name + ": [" + strings.Join(written, ", ") + "]"
 	}
 	section := nodeAt((&reader{}).document(body), path)
-	switch _, value := child(section, name); {
+	switch key, value := child(section, name); {
 	case section == nil || len(section.Content) == 0:
 		return nil, ErrLayout
 	case value == nil:
@@ -58,6 +79,8 @@ func setScalars(text []byte, path []string, written ...string) ([]byte, error) {
 		}
 		at := e.offset(section.Content[0])
 		e.replace(at, at, setting+separator)
+	case len(written) == 1 && value.Kind == yaml.SequenceNode:
+		e.replace(e.offset(key), e.endOfList(value), setting)
 	case len(value.Content) == len(written):
 		// The last number is replaced first, so that the positions of the others stay valid.
 		for i, scalar := range slices.Backward(value.Content) {
@@ -112,6 +135,30 @@ func mappingAt(value any, path []string) map[string]any {
 	}
 	mapping, _ := value.(map[string]any)
 	return mapping
+}
+
+// endOfList returns the offset behind a list that contains no brackets in quotes or comments.
+func (e *editor) endOfList(list *yaml.Node) int {
+	last := list
+	for last.Style&yaml.FlowStyle == 0 && len(last.Content) > 0 {
+		last = last.Content[len(last.Content)-1]
+	}
+	at := e.offset(last)
+	if last.Kind == yaml.ScalarNode {
+		return at + len(last.Value)
+	}
+	depth := 0
+	for i, r := range e.text[at:] {
+		switch r {
+		case '[', '{':
+			depth++
+		case ']', '}':
+			if depth--; depth == 0 {
+				return at + i + 1
+			}
+		}
+	}
+	return len(e.text)
 }
 
 // replaceScalar writes a new value for a scalar, and keeps any quotes around it.

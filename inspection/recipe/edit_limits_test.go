@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
@@ -47,6 +48,22 @@ regions:
 image: {size: [640, 480]}
 budget: 1s
 `
+	ranges := []inspection.ObjectRanges{{Limits: map[inspection.ObjectMeasure]inspection.Range{
+		inspection.MeasureArea: {Min: 800, Max: 1.2e6},
+	}}}
+	const written = "ranges: [{area_px: [800, 1200000]}]"
+	for _, old := range []string{
+		"ranges: [{length_px: [1, 2]}]",
+		"ranges:\n        - {area_px: [1, 2]}",
+		"ranges:\n      - grey: [1, 2]\n        area_px:\n          - 1\n          - 20",
+	} {
+		with := func(ranges string) string {
+			return strings.Replace(text, "      of: belt", "      "+ranges+" # stays\n      of: belt", 1)
+		}
+		if got, err := recipe.SetObjectRanges([]byte(with(old)), "second", ranges); string(got) != with(written) {
+			t.Errorf("%s: got %v and\n%s", old, err, got)
+		}
+	}
 	for region, want := range map[string]string{
 		"first":  strings.Replace(text, "[64, 64]", "[120, 80]", 1),
 		"second": strings.Replace(text, "      of: belt", "      size_px: [120, 80]\n      of: belt", 1),

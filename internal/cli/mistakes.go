@@ -32,9 +32,19 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 		}
 		return fmt.Sprintf("%d of %d → %d of %d", was, wasOf, is, of)
 	}
-	line := fmt.Sprintf("Missed %s, false calls %s",
-		change(before.GetMissed(), before.GetBad(), now.GetMissed(), now.GetBad()),
-		change(before.GetFalseCalls(), before.GetGood(), now.GetFalseCalls(), now.GetGood()))
+	badUnit, goodUnit := "", ""
+	switch {
+	case !now.GetOfObjects():
+	case now.GetBadObjects() == 0:
+		badUnit, goodUnit = " images", " images"
+	case now.GetBadObjects() == now.GetBad():
+		badUnit, goodUnit = " objects", " images"
+	default:
+		badUnit, goodUnit = " objects and unmarked images", " images"
+	}
+	line := fmt.Sprintf("Missed %s%s, false calls %s%s",
+		change(before.GetMissed(), before.GetBad(), now.GetMissed(), now.GetBad()), badUnit,
+		change(before.GetFalseCalls(), before.GetGood(), now.GetFalseCalls(), now.GetGood()), goodUnit)
 	if now.GetBad()+now.GetGood() == 0 && now.GetNotHeldOut() > 0 {
 		line = "Untested"
 	}

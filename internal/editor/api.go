@@ -187,6 +187,8 @@ func (s *Service) Answer(
 		}
 		resp.CountedVerdict = assayv1.Verdict(counted.Verdict)
 		resp.NotHeldOut = counted.NotHeldOut
+		resp.MarkedObjects = proto.FromInt(counted.MarkedObjects)
+		resp.MissedObjects = proto.FromInt(counted.MissedObjects)
 		resp.CountedLabel = proto.EnumByName[assayv1.Truth](it.Kind.Truth())
 	}
 	if m.GetReadings() {

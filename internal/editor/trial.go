@@ -58,6 +58,8 @@ type Counted struct {
 	Verdict inspection.Verdict
 	// NotHeldOut is true if the image is left out, because a model has learned it and has no held-out result for it.
 	NotHeldOut bool
+	// MarkedObjects counts the marked objects of a bad image, and MissedObjects those that are not found.
+	MarkedObjects, MissedObjects int
 }
 
 // Service lets the recipe editor test unsaved recipes. It is safe for concurrent use.

@@ -55,6 +55,7 @@ func FromTaught(p Taught) *assayv1.TeachCollectionResponse {
 	}
 	if r := p.Report; r != nil {
 		m.Report = &assayv1.TeachingReport{
+			OfObjects:      r.OfObjects,
 			BadParts:       int32(r.BadParts),
 			Found:          int32(r.Found),
 			Selected:       int32(r.Selected),

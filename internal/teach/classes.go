@@ -235,7 +235,8 @@ func (k classifier) train(
 	classifyExamples(&task, req.items)
 	leftOut := objects.leftOut
 	task.New = limitExamples(task.New, min(maxClassExamples, models.MaxTrainingImages/len(task.Classes)), leftOut)
-	out.Objects = ObjectSizes{fitCrops(k, &task, req), longestGood(task, func(int) bool { return true })}
+	crop := fitCrops(k, &task, req)
+	out.Objects = measureObjects(task, crop, func(int) bool { return true })
 	trained, err = s.runTraining(ctx, task, images, nil)
 	if errors.Is(err, inspection.ErrInvalid) {
 		err = withOmissions(err, leftOut.notes())

@@ -22,20 +22,21 @@ type comparison struct {
 	items []inspection.TestItem // items are the training images, by worker.Example.Image.
 	// learned has the keys of the parts that the active version has learned.
 	learned map[string]bool
-	// calls has the regions that the active version flags in an image, by the item's ID. An image that the active
-	// version could not judge has no entry.
-	calls map[string][]string
-	found []foundDefect
-	line  []linePart
+	// calls has the regions that the active model flags in an image, by the item's ID. An image that the active
+	// version could not judge has no entry. calledObjects has the boxes of the flagged objects.
+	calls         map[string][]string
+	calledObjects map[string][]inspection.Box
+	found         []foundDefect
+	line          []linePart
 	// statedShare is the recipe's review_share, or 0. A recipe's models divide it by their runs, so that a model which
 	// inspects 2 of 8 regions has an ownRuns of 0.25.
 	statedShare, ownRuns float64
 }
 
-// foundDefect is a bad image of the collection that the active version finds.
+// foundDefect is a bad image of the collection that the active version finds, or one object in such an image.
 type foundDefect struct {
 	id   string   // the item's ID
-	keys []string // keys name the regions in which the defect is found, as in worker.Draft.Scores.
+	keys []string // keys name the regions or the object in which the defect is found, as in worker.Draft.Scores.
 }
 
 // isNew reports whether the active version has never seen an example's part. Only such parts compare the versions
@@ -81,6 +82,7 @@ func (s *Service) trainAndCompare(
 	if err := s.findObjects(ctx, &c.task, req, c.task.ForChooser, images); err != nil {
 		return out, trained, err
 	}
+	c.splitFoundByObject()
 	if trained, err = s.runTraining(ctx, c.task, images, c.threshold); err != nil {
 		return out, trained, err
 	}
@@ -124,6 +126,7 @@ func (s *Service) replayActive(ctx context.Context, c *comparison, bad []inspect
 		return err
 	}
 	c.calls = map[string][]string{}
+	c.calledObjects = map[string][]inspection.Box{}
 	for im, err := range s.deps.Replays.Images(ctx, done.ID) {
 		if err != nil {
 			return err
@@ -136,8 +139,8 @@ func (s *Service) replayActive(ctx context.Context, c *comparison, bad []inspect
 	return nil
 }
 
-// addCalls notes the regions that the active version flags in an image. In a bad image, it ignores the calls that
-// operators have cleared, because those do not find the defect.
+// addCalls notes the regions and objects that the active model flags in an image. It ignores the auxiliary checks,
+// because the candidate is scored without them. In a bad image, it also ignores the calls that do not find the defect.
 func (c *comparison) addCalls(im replay.ReplayImage) {
 	defects := im.Baseline.Called()
 	if im.Truth == inspection.TruthDefective {
@@ -145,6 +148,12 @@ func (c *comparison) addCalls(im replay.ReplayImage) {
 	}
 	c.calls[im.Item] = nil
 	for _, d := range defects {
+		if im.Baseline.IsAuxiliary(d) {
+			continue
+		}
+		if object, known := im.Baseline.ObjectOf(d); known {
+			c.calledObjects[im.Item] = append(c.calledObjects[im.Item], object)
+		}
 		if len(c.task.For.Tools) == 0 {
 			d.Region = ""
 		}
@@ -202,6 +211,30 @@ func (s *Service) addFramesToScore(c *comparison, bad []inspection.TestItem, tra
 	}
 }
 
+// splitFoundByObject gives each object that the active version finds its own entry in c.found, so that the candidate
+// cannot hide the loss of one object by flagging its neighbour.
+func (c *comparison) splitFoundByObject() {
+	var found []foundDefect
+	for _, defect := range c.found {
+		rest := foundDefect{id: defect.id}
+		for _, key := range defect.keys {
+			objects, hasObjects := c.task.Objects[key]
+			if !hasObjects {
+				rest.keys = append(rest.keys, key)
+				continue
+			}
+			f := c.task.ForChooser[slices.IndexFunc(c.task.ForChooser, func(f worker.Frame) bool { return f.Key() == key })]
+			for _, box := range c.calledObjects[defect.id] {
+				if f.Object = testset.ObjectAt(boxesOf(objects.Objects), box) + 1; f.Object > 0 {
+					found = append(found, foundDefect{id: defect.id, keys: []string{f.Key()}})
+				}
+			}
+		}
+		found = append(found, rest)
+	}
+	c.found = found
+}
+
 // unscoredReduced counts the line's parts that have a reduced image which the candidate could not score.
 func (c *comparison) unscoredReduced(d worker.Draft) (parts int) {
 	isUnscored := func(f lineFrame) bool {
@@ -217,56 +250,82 @@ func (c *comparison) unscoredReduced(d worker.Draft) (parts int) {
 // report compares the candidate, whose scores are in d, with the active version.
 func (c *comparison) report(d worker.Draft) *assayv1.TeachingComparison {
 	r := &assayv1.TeachingComparison{Active: &assayv1.VersionScore{}, Candidate: &assayv1.VersionScore{}}
-	c.countHeldOut(r, outOfFold(d.Validation))
+	r.OfObjects = len(c.task.Objects) > 0
+	c.countHeldOut(r, d.Validation)
 	for _, defect := range c.found {
 		if score, scored := highestScore(d.Scores, defect.keys); scored && score < train.ProposedScore {
 			r.Lost = append(r.Lost, defect.id)
 		}
 	}
+	r.Lost = slices.Compact(r.Lost)
 	s := c.score(d)
 	r.ReviewShare = s.reviewShare
 	if s.fromLine {
 		r.LineParts = int32(len(s.line))
 	}
 	r.Candidate.Parts = int32(len(s.line))
+	for i := range s.line { // No model can pass a part that an auxiliary check stops, so that part counts for both.
+		if c.line[i].stopped {
+			s.line[i] = 1
+		}
+	}
 	r.Candidate.CallRate = min(shareFrom(s.line, train.ProposedScore)/s.coverage, 1)
 	for _, part := range c.line {
 		if part.current {
 			r.Active.Parts++
-			r.Active.CallRate += float64(count(part.called))
+			r.Active.CallRate += float64(count(part.called || part.stopped))
 		}
 	}
 	r.Active.CallRate /= float64(max(r.GetActive().GetParts(), 1))
 	return r
 }
 
-// countHeldOut counts the mistakes of both versions on the training images that are new to the active version.
-func (c *comparison) countHeldOut(r *assayv1.TeachingComparison, folds map[string]float64) {
-	type flags struct{ judged, byActive, byCandidate bool }
-	byImage := make([]flags, len(c.items))
-	for _, e := range c.task.New {
-		calls, judged := c.calls[c.items[e.Image].ID]
-		if score, scored := folds[e.Key()]; scored && judged && c.isNew(e) {
-			f := &byImage[e.Image]
-			f.judged = true
-			f.byActive = f.byActive || slices.Contains(calls, e.Region)
-			f.byCandidate = f.byCandidate || score >= train.ProposedScore
-		}
+// countHeldOut counts the mistakes of both versions on the training images that are new to the active version. Each bad
+// object counts by itself.
+func (c *comparison) countHeldOut(r *assayv1.TeachingComparison, v train.Validation) {
+	type flags struct{ byActive, byCandidate bool }
+	type part struct{ image, object int }
+	heldOut := map[string]train.HeldOutScore{}
+	for _, s := range v.Scores {
+		heldOut[s.Name] = s
 	}
-	for i, f := range byImage {
-		switch {
-		case !f.judged:
-		case c.items[i].Kind.Truth() == inspection.TruthGood:
+	byPart := map[part]flags{}
+	for _, e := range c.task.New {
+		id := c.items[e.Image].ID
+		calls, judged := c.calls[id]
+		score, scored := heldOut[e.Key()]
+		if !scored || !judged || !c.isNew(e) {
+			continue
+		}
+		p := part{image: e.Image}
+		byActive := slices.Contains(calls, e.Region)
+		if e.Object > 0 {
+			byActive = byActive && testset.ObjectAt(c.calledObjects[id], e.Origin.ObjectBox()) >= 0
+			if c.items[e.Image].Kind.Truth() != inspection.TruthGood {
+				if p.object = e.Object; !e.Origin.Defective() {
+					continue // An operator has cleared this object in a bad image.
+				}
+			}
+		}
+		f := byPart[p]
+		byPart[p] = flags{f.byActive || byActive, f.byCandidate || score.IsCalled()}
+	}
+	isMissed := make([]bool, len(c.items))
+	for p, f := range byPart {
+		if c.items[p.image].Kind.Truth() == inspection.TruthGood {
 			r.NewGood++
 			r.Active.FalseCalls += count(f.byActive)
 			r.Candidate.FalseCalls += count(f.byCandidate)
-		default:
-			r.NewBad++
-			r.Active.Missed += count(!f.byActive)
-			r.Candidate.Missed += count(!f.byCandidate)
-			if f.byActive && !f.byCandidate {
-				r.MissedHeldOut = append(r.MissedHeldOut, c.items[i].ID)
-			}
+			continue
+		}
+		r.NewBad++
+		r.Active.Missed += count(!f.byActive)
+		r.Candidate.Missed += count(!f.byCandidate)
+		isMissed[p.image] = isMissed[p.image] || f.byActive && !f.byCandidate
+	}
+	for i, it := range c.items {
+		if isMissed[i] {
+			r.MissedHeldOut = append(r.MissedHeldOut, it.ID)
 		}
 	}
 }

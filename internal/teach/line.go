@@ -22,7 +22,7 @@ type lineFrame struct {
 	worker.Frame
 	result *inspection.Result
 	keys   []string // keys identify the physical part.
-	called bool     // called is true if the frame or region was flagged when it was inspected.
+	called bool     // called is true if the model flagged the frame or region at the line.
 	good   bool     // good is true if an operator has judged the frame or region good.
 	// scored is false if the image is not kept, or if the part is left out to stay within maxScored.
 	scored  bool
@@ -32,7 +32,8 @@ type lineFrame struct {
 // linePart is one run of a production part that has no confirmed defect.
 type linePart struct {
 	frames  []lineFrame
-	called  bool    // called is true if one of the frames was flagged.
+	called  bool    // called is true if the model has flagged one of the frames.
+	stopped bool    // stopped is true if an auxiliary check has flagged one of the frames, as for an object at the border.
 	score   float64 // score is the highest recorded score.
 	current bool    // current is true if the active version of the model and of the recipe has judged the part.
 	suspect bool    // suspect is true if somebody has found a defect in the part, or has scrapped it.
@@ -123,23 +124,28 @@ func (s *Service) lineParts(results []inspection.Result, p product, r *inspectio
 				j.Regions,
 				func(g inspection.RegionResult) bool { return g.Name == region },
 			); k >= 0 {
-				own.called = j.Regions[k].Verdict != inspection.Pass
+				byModel := func(d inspection.Defect) bool { return d.Region == region && !j.IsAuxiliary(d) }
+				isAuxiliary := func(d inspection.Defect) bool { return d.Region == region && j.IsAuxiliary(d) }
+				stopped := slices.ContainsFunc(j.Called(), isAuxiliary)
+				part.stopped = part.stopped || stopped
+				own.called = j.Regions[k].Verdict != inspection.Pass &&
+					(!stopped || slices.ContainsFunc(j.Called(), byModel))
 				own.objects = len(j.Regions[k].Objects)
 				own.good = decided.IsGoodFor(j.Regions[k].Tool)
 			}
-			part.add(own, j.Defects)
+			part.add(own, &j)
 			part.suspect = part.suspect || l.mayBeBad(keys, region) || !truth.MayTeachAsGood(result)
 		}
 	}
 	return slices.DeleteFunc(all, func(part linePart) bool { return part.suspect })
 }
 
-func (p *linePart) add(f lineFrame, recorded []inspection.Defect) {
+func (p *linePart) add(f lineFrame, j *inspection.Judgement) {
 	p.frames = append(p.frames, f)
 	p.called = p.called || f.called
-	for _, d := range recorded {
+	for _, d := range j.Defects {
 		// The score of a defect that reports a wrong number of objects does not come from the model.
-		if d.Count == nil && (f.Region == "" || d.Region == f.Region) {
+		if d.Count == nil && !j.IsAuxiliary(d) && (f.Region == "" || d.Region == f.Region) {
 			p.score = max(p.score, d.Score)
 		}
 	}

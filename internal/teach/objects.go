@@ -22,8 +22,6 @@ const (
 	clumpArea = 1.5
 	// cropStep rounds the size of the crops up, in px, so that one more image seldom changes all crops.
 	cropStep = 8
-	// lengthRoom is how much longer than the longest taught object a good object may be.
-	lengthRoom = 1.05
 )
 
 // The reasons for which teaching leaves an object out.
@@ -43,16 +41,6 @@ var (
 type ObjectFinder interface {
 	Find(ctx context.Context, f inspection.Frame) ([]inspection.Object, inspection.Size, error)
 	Close()
-}
-
-// ObjectSizes contains what teaching has measured on the good objects. The recipe needs these values with the new
-// model, for each region that gives its objects to that model.
-type ObjectSizes struct {
-	// Crop is the least size of a crop, in px. It fits all good objects, so that every object keeps its scale, and a
-	// fragment is not enlarged until it looks whole.
-	Crop inspection.Size
-	// MaxLength is the length, in px, above which an object at the border is larger than a good one.
-	MaxLength float64
 }
 
 // objectRule returns the rule of the named region, or nil unless the region stands for each object.
@@ -254,7 +242,7 @@ func (c *objectChoice) examplesOf(whole worker.Example, objects []inspection.Obj
 		e.Origin.Defects = models.CornersOf(defects)
 		switch {
 		case !isBad && !isWanted(i):
-		case o.AtBorder:
+		case o.AtBorder || o.MayBeCut:
 			c.leaveOut(e, objectAtBorder)
 		case isBad && !isMarked && !isGuessed:
 			c.leaveOut(e, objectUnmarked)
@@ -388,16 +376,4 @@ func fitCrops(rules objectRules, t *worker.TrainTask, req Request) (size inspect
 	t.For = &fitted
 	t.Recipes[fitted.Name] = t.For
 	return size
-}
-
-// longestGood returns ObjectSizes.MaxLength for the good objects that a model has learned. An outlier does not count,
-// because it may be two objects that touch.
-func longestGood(t worker.TrainTask, isLearned func(i int) bool) (length float64) {
-	for i, e := range t.New {
-		if e.Object > 0 && !e.Origin.Defective() && isLearned(i) {
-			o, _ := t.ObjectOf(e.Frame)
-			length = max(length, o.Extent())
-		}
-	}
-	return math.Ceil(lengthRoom * length)
 }

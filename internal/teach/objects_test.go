@@ -70,7 +70,11 @@ func TestOnlyWholeSingleObjectsAreTaughtAsGood(t *testing.T) {
 	}
 	// The objects that are left out must enlarge neither the crops nor the length up to which objects are ignored.
 	size := fitCrops(surface{}, task, Request{})
-	length := longestGood(*task, func(int) bool { return true })
+	sizes := measureObjects(*task, size, func(int) bool { return true })
+	length := sizes.MaxLength
+	if len(sizes.Ranges) != 1 || sizes.Ranges[0].Limits[inspection.MeasureArea].Max > 1.2*42*42+1 {
+		t.Errorf("got the ranges %v, want one that excludes the objects that are left out", sizes.Ranges)
+	}
 	if size != (inspection.Size{Width: 56, Height: 56}) || task.For.Regions[0].Each.Size != size || length != 63 {
 		t.Errorf("got crops of %v and the length %g, want 56 x 56 and 63", size, length)
 	}
@@ -115,5 +119,19 @@ func TestOnlyMarkedObjectsAreTaughtAsBad(t *testing.T) {
 		if notes := fmt.Sprint(c.leftOut.notes()); strings.Contains(notes, "click the bad") != (len(c.task.New) == 0) {
 			t.Errorf("%s: got the notes %s, want a remedy exactly if nothing is taught", name, notes)
 		}
+	}
+}
+
+func TestRangesLeaveRoomForFurtherGoodObjects(t *testing.T) {
+	wheel := objectAt(0, 60, 80)
+	wheel.GreyLevel = 200
+	const want = "map[object_area:{4000 5760} object_grey_level:{153 255} object_length:{83 120} object_solidity:{0.97 1}]"
+	if got := fmt.Sprint(limitsOf([]inspection.Object{wheel})); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	// These are the plain boxes of one rod at two angles. Its box is far smaller when the rod happens to lie level.
+	turning := []inspection.Object{{Box: inspection.Box{X2: 96, Y2: 28}}, {Box: inspection.Box{X2: 80, Y2: 60}}}
+	if got, want := fmt.Sprint(limitsOf(turning)), "map[object_area:{0 5760} object_length:{83 120}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

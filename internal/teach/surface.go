@@ -124,7 +124,7 @@ func (k surface) train(
 	if err != nil {
 		return out, trained, err
 	}
-	out.Objects = ObjectSizes{crop, longestGood(task, func(i int) bool { return trained.Screened[i].Learned })}
+	out.Objects = measureObjects(task, crop, func(i int) bool { return trained.Screened[i].Learned })
 	out.Outliers = newOutliers(req, task.New, trained.Outliers)
 	out.Images = trained.Screened
 	for i := range out.Images { // No client can place the heatmap of a crop, and 1,500 of them would be large.

@@ -247,3 +247,32 @@ func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
 		}
 	}
 }
+
+func TestObjectsAtTheBorderMakeNoModelLookBetter(t *testing.T) {
+	r := &inspection.Recipe{
+		Tools:   map[string]inspection.Tool{"look": {Model: inspection.ModelSelector{Name: "caps"}}},
+		Regions: []inspection.Region{{Name: "cap", Tool: "look"}},
+	}
+	cut := inspection.Result{Judgements: []inspection.Judgement{{
+		Source:  inspection.SourceModel,
+		Verdict: inspection.Review,
+		Regions: []inspection.RegionResult{{Name: "cap", Tool: "look", Verdict: inspection.Review}},
+		Defects: []inspection.Defect{{Called: true, Class: inspection.ClassObjectAtBorder, Region: "cap", Score: 1}},
+	}}}
+	p := product{model: &models.Model{Ref: inspection.ModelRef{Name: "caps"}}}
+	p.recipes = map[string]*inspection.Recipe{r.Name: r}
+	service := &Service{}
+	service.deps.IsSharedSerial = func(inspection.FrameKey, string) bool { return false }
+	part := service.lineParts([]inspection.Result{cut}, p, r, &labels{})[0]
+	if part.called || !part.stopped || part.score != 0 {
+		t.Fatalf("got %+v, want a part that is stopped, but not by its model", part)
+	}
+
+	s := newScene()
+	for i := range 160 {
+		s.line[i].stopped = true
+	}
+	if _, got := s.compare(); got.GetActive().GetCallRate() < 0.79 || got.GetCandidate().GetCallRate() < 0.79 {
+		t.Errorf("got %v, want that both versions stop the four fifths that have an object at the border", got)
+	}
+}

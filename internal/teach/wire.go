@@ -1,6 +1,10 @@
 package teach
 
 import (
+	"slices"
+
+	"github.com/assay-vision/assay/models"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -12,8 +16,10 @@ func fromProduct(p product) *assayv1.Product {
 		Recipes: p.recipeNames(),
 		Images:  int32(len(p.model.TrainingImages())),
 	}
+	isObject := func(im models.TrainingImage) bool { return im.ObjectBox() != inspection.Box{} }
 	if h := p.model.Manifest.Training.HeldOut; h.GoodParts > 0 {
 		m.HeldOut = &assayv1.HeldOutParts{
+			OfObjects:  slices.ContainsFunc(p.model.TrainingImages(), isObject),
 			BadParts:   int32(h.BadParts),
 			Found:      int32(h.Found),
 			GoodParts:  int32(h.GoodParts),

@@ -18,6 +18,7 @@ from taught_node import ASSAYD, BIN, ROOT, ChildNode, Client, make_serials_uniqu
 
 MAX_AUROC_LOSS = 5
 BELT = (1900, 1300)
+PASS = "VERDICT_PASS"
 
 FINDER_RECIPE = """name: template
 budget: 10m
@@ -133,6 +134,32 @@ def sector(wheel, degrees, start):
     return pixels, opacity * cv2.blur(kept, (3, 3))[..., None]
 
 
+def enlarged(wheel, factor):
+    pixels, opacity = (cv2.resize(plane, None, fx=factor, fy=factor) for plane in wheel)
+    return pixels, opacity[..., None]
+
+
+def touched(wheel, other):
+    """Lays another part against the right side of a wheel, so that the two overlap by a few pixels."""
+    h = max(wheel[1].shape[0], other[1].shape[0])
+
+    def padded(part, left, right):
+        below = h - len(part[1])
+        return [np.pad(plane, ((below // 2, below - below // 2), (left, right), (0, 0))) for plane in part]
+
+    def material(part):
+        return (part[0][..., 2:] > 170) & (part[1] > 0.5)
+
+    width = wheel[1].shape[1]
+    for left in range(width, 0, -4):
+        first = padded(wheel, 0, max(left + other[1].shape[1] - width, 0))
+        second = padded(other, left, first[1].shape[1] - left - other[1].shape[1])
+        if (material(first) & material(second)).sum() > 100:
+            break
+    is_second = material(second) | (second[1] > first[1]) & ~material(first)
+    return np.where(is_second, second[0], first[0]), np.maximum(first[1], second[1])
+
+
 def inspect(child, recipe, folder):
     """Returns each image's verdict and highest score. An image that could not be judged has the score 1."""
     make_serials_unique(folder)
@@ -199,12 +226,15 @@ def measure_wheels(child, data, temp, grade, with_control):
         "burnt": [lambda w, d=d: burnt(w, d) for d in np.linspace(0.25, 0.95, 8)],
         "half": [lambda w, start=start: sector(w, 180, start) for start in range(0, 360, 45)],
         "fragment": [lambda w, d=d: sector(w, d, 5 * d) for d in (20, 30, 45, 60, 90, 120, 240, 300)],
+        "larger": [lambda w, f=f: enlarged(w, f) for f in np.linspace(1.15, 1.5, 8)],
+        "touching": [lambda w, d=d: touched(w, sector(w, d, 180 - d / 2)) for d in range(45, 361, 45)],
     }
     for name, changes in damages.items():
         frames = []
         for i, change in enumerate(changes):
             first, *others = (wheels[k] for k in passing[i % len(passing)])
-            frames.append(scatter(belt, [change(first), *others], 100 + i))
+            room = 0 if name in ("larger", "touching") else 2  # A large part may leave no room for two others.
+            frames.append(scatter(belt, [change(first), *others[:room]], 100 + i))
         stopped, gross_scores = inspect(child, "loose", save(temp / name, frames))
         print(f"{name}: {sum(stopped == 'PASS')} of {len(frames)} pass; the scores are {gross_scores.round(2)}")
         met[name] = "PASS" not in stopped
@@ -237,6 +267,30 @@ def teachable_classes(names):
     return [kind for kind in ROD_CLASSES if len(images[kind]) >= 3 and len(set(images[kind])) >= 2]
 
 
+def with_screw(data, name):
+    """Returns a photograph in which a real screw has slid against the first rod, and that rod's box."""
+
+    def read(name):
+        return cv2.imread(str(data / f"photos/rods/{name}.bmp"), 0)
+
+    def blob_in(image, corners):
+        blobs = cv2.connectedComponents(np.uint8(image < 100))[1]
+        inside = blobs[corners[1] : corners[3], corners[0] : corners[2]]
+        return blobs == np.bincount(inside[inside > 0]).argmax()
+
+    image, corners = read(name), next(corners for kind, *corners in RODS[name] if kind in (ONE, TWO))
+    rod, place = blob_in(image, corners), RODS["TESI48"][0][1:]
+    screw = blob_in(read("TESI48"), place)[place[1] : place[3], place[0] : place[2]]
+    chance, (h, w) = np.random.default_rng(0), screw.shape
+    for _ in range(9999):
+        x, y = chance.integers(4, (image.shape[1] - w - 4, image.shape[0] - h - 4))
+        at = np.s_[y : y + h, x : x + w]
+        if 8 < (rod[at] & screw).sum() < 30 and not ((image[at] < 100) & ~rod[at] & screw).any():
+            image[at][screw] = np.median(image[rod])
+            return image, corners
+    sys.exit(f"The screw does not fit into {name}.")
+
+
 def measure_rods(child, data, temp, grade):
     """Holds out each image in turn, and prints how its objects are sorted."""
     client = Client(child)
@@ -255,24 +309,42 @@ def measure_rods(child, data, temp, grade):
             update = {"items": [items[name]], "yaml": rods_recipe(ROD_CLASSES), "object_classes": labels, "by": "eval"}
             client.call("testsets/rods/items/update", update)
 
+    (temp / "screws/defect").mkdir(parents=True)
+    touching = {name: with_screw(data, name) for name in RODS if name != "TESI51"}
+    for name, (image, _) in touching.items():
+        cv2.imwrite(str(temp / f"screws/defect/{name}.png"), image)
+    assay(child, "testsets", "add", "touching", temp / "screws", "--use=teaching")
+    touching_items = {pathlib.Path(it["file"]).stem: it["id"] for it in client.call("testsets/touching")["items"]}
+
+    def objects_in(edited, test_set, item):
+        judgement = client.call("try", {"edited": edited, "test_set": test_set, "item": item})["judgement"]
+        return [o for region in judgement["regions"] for o in region.get("objects", [])]
+
     counts = collections.defaultdict(collections.Counter)
+    touching_passed = 0
     for name, objects in RODS.items():
         others = [other for other in RODS if other != name]
         classes = teachable_classes(others)
         request = {"edited": {"yaml": rods_recipe(classes)}, "items": [items[other] for other in others]}
         taught = client.call("collections/rods/teach", {**request, "grade": grade, "no_draft": True, "by": "eval"})
         edited = {"yaml": taught["yaml"], "models": [f"rods@{taught['model']['version']}"]}
-        judgement = client.call("try", {"edited": edited, "test_set": "rods", "item": items[name]})["judgement"]
-        found = [o for region in judgement["regions"] for o in region.get("objects", [])]
+        if name in touching:
+            found = objects_in(edited, "touching", touching_items[name])
+            touching_passed += max(found, key=lambda o: overlap(touching[name][1], o["box"]))["verdict"] == PASS
+        found = objects_in(edited, "rods", items[name])
         for kind, *corners in objects:
-            answer = next((o.get("class", "") for o in found if overlap(corners, o["box"]) > 0.5), "not found")
+            seen = next((o for o in found if overlap(corners, o["box"]) > 0.5), {"class": "not found"})
+            answer = seen.get("class", "")
             outcome = {kind: "right", "unsure": "unsure", "not found": "not found"}.get(answer, "wrong")
+            if outcome in ("right", "wrong") and seen["verdict"] != PASS:
+                outcome += ", but outside its ranges"
             counts[kind if kind in classes else f"{kind}, not taught"][outcome] += 1
             if outcome != "right":
                 print(f"{name}: the {kind} at {corners} is {answer}", file=sys.stderr)
     for kind, outcomes in sorted(counts.items()):
         print(f"{kind}: {dict(outcomes)}")
-    print(f"All objects: {dict(sum(counts.values(), collections.Counter()))}", flush=True)
+    print(f"All objects: {dict(sum(counts.values(), collections.Counter()))}")
+    print(f"Rods that pass although a screw touches them: {touching_passed} of {len(touching)}", flush=True)
 
 
 def main():

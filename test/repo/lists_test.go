@@ -70,3 +70,36 @@ func TestNightlyWorkflowRunsEveryPart(t *testing.T) {
 		t.Errorf("the nightly workflow has other parts than scripts/test.sh. Write there: %s", want)
 	}
 }
+
+// scripts/test.sh skips the slow tests by one pattern of names for all packages. A quick test with the name of a slow one
+// would therefore leave CI unnoticed.
+func TestNoQuickTestHasTheNameOfASlowOne(t *testing.T) {
+	rule := regexp.MustCompile(`(?m)^not_quick\(\) .*tests_matching '([^']+)'`).
+		FindStringSubmatch(read(t, "scripts/test.sh"))
+	if rule == nil {
+		t.Fatal("scripts/test.sh no longer has the function not_quick. Correct this test")
+	}
+	isSlow := regexp.MustCompile(rule[1])
+	declaration := regexp.MustCompile(`^func ((Test|Fuzz|Example)\w*)\(`)
+	quick, slow := map[string]string{}, map[string]string{}
+	for _, file := range files(t) {
+		if !strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "test/e2e/") {
+			continue
+		}
+		for source := range strings.SplitSeq(read(t, file), "\nfunc ") {
+			source = "func " + source
+			switch m := declaration.FindStringSubmatch(source); {
+			case m == nil || m[1] == "TestMain":
+			case isSlow.MatchString(source):
+				slow[m[1]] = file
+			default:
+				quick[m[1]] = file
+			}
+		}
+	}
+	for name, file := range slow {
+		if other, isShared := quick[name]; isShared {
+			t.Errorf("%s is slow in %s, so `make test` also skips it in %s. Rename the slow test", name, file, other)
+		}
+	}
+}

@@ -129,7 +129,7 @@ test('a taught finder hands the bottles on to a second check', async ({ node, pa
   await review.button('Teach').click()
   await expect(page.getByText('Nothing is tested yet.')).toBeVisible(long)
   await review.button('Done').click()
-  await expect(panel(page)).toContainText('The image shows 3 whole objects.', long)
+  await expect(panel(page)).toContainText('The template shows 3 whole objects.', long)
   await expect(page.locator('[data-mark=part]')).toHaveCount(3)
   await auditEditor(review, 'detect-finder')
   await review.button(/^Surface defects/).click()

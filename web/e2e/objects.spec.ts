@@ -98,7 +98,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
   await test.step('the card finds the wheels, and asks what to check', async () => {
     await beginProduct(page, 'wheels', good[0], /^Several parts/)
     await review.button('Find by contrast instead').click()
-    await expect(panel(page)).toContainText('The image shows 3 whole objects.')
+    await expect(panel(page)).toContainText('The template shows 3 whole objects.')
     await expect(marks(page, 'object')).toHaveCount(3)
     await expect(review.button('Save'), 'nothing checks the wheels yet').toBeDisabled()
     await job.uncounted(() => auditEditor(review, 'objects-question'))
@@ -155,6 +155,9 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     await expect(verdictsOfObjects(page)).toHaveText(['#3 Anomaly', '#1 Pass', '#2 Pass'])
     await expect(marks(page, 'judged')).toHaveCount(3)
     await auditEditor(review, 'objects-check')
+    await panel(page).getByText('Size of a good object', { exact: true }).click()
+    await expect(page.getByLabel('Area, px²: To')).toHaveValue(/^\d+$/)
+    await review.screenshot('objects-ranges')
   })
 })
 

@@ -4809,6 +4809,16 @@ export interface components {
             marks: components["schemas"]["Box"][];
             /** @description True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly. */
             notPassed: boolean;
+            /**
+             * Format: int32
+             * @description The number of marked objects in a bad image, if the version checks objects. Each of them counts as a bad part.
+             */
+            markedObjects: number;
+            /**
+             * Format: int32
+             * @description How many of the marked objects are not found. If there is one, the outcome is MISSED.
+             */
+            missedObjects: number;
         };
         /** @description How one version of a product does on the whole collection. */
         CollectionSummary: {
@@ -6048,6 +6058,8 @@ export interface components {
              * @description The number of good parts that the model wrongly flagged.
              */
             falseCalls: number;
+            /** @description True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects. */
+            ofObjects: boolean;
         };
         /** @description The caller. */
         Identity: {
@@ -6934,13 +6946,13 @@ export interface components {
              */
             sharedBytes: string;
         };
-        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image that is gone or still waits for its test is in neither `bad` nor `good`. */
+        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`. */
         Mistakes: {
             /** Format: int32 */
             bad: number;
             /**
              * Format: int32
-             * @description The number of bad images with the outcome MISSED.
+             * @description The number of bad images and marked objects whose defect is not found. A call beside the mark finds nothing.
              */
             missed: number;
             /** Format: int32 */
@@ -6975,6 +6987,13 @@ export interface components {
              * @description The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that it judges wrongly even so is counted.
              */
             notHeldOut: number;
+            /** @description True if the version checks each object of an image. */
+            ofObjects: boolean;
+            /**
+             * Format: int32
+             * @description How many of `bad` are marked objects. The others are images.
+             */
+            badObjects: number;
         };
         /** @description The state of the link to the PLC that sends a station's inspection requests. */
         ModbusLink: {
@@ -8469,6 +8488,16 @@ export interface components {
              * @description How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
              */
             changedClassOnly: number;
+            /**
+             * Format: int32
+             * @description The number of bad parts in the defective images. An image is one part, except that each marked object is a part of its own. ReplayScore counts its misses and its escapes among these parts.
+             */
+            badParts: number;
+            /**
+             * Format: int32
+             * @description How many of bad_parts are marked objects.
+             */
+            badObjects: number;
         };
         /** @description The errors that one recipe and model made on the tested images. Rates have exact 95 % confidence intervals (Clopper-Pearson). */
         ReplayScore: {
@@ -9700,6 +9729,8 @@ export interface components {
              * @description The number of frames that had passed, but now await review because the candidate flags them.
              */
             inReview: number;
+            /** @description True if the model checks objects. new_bad and the misses then count marked objects instead of images. */
+            ofObjects: boolean;
         };
         /** @description The cross-validation results of a new model. Each part is scored by a model that was not trained on it. A score of 0.5 or more flags the part. */
         TeachingReport: {
@@ -9725,6 +9756,8 @@ export interface components {
              * @description The number of good parts that the model wrongly flagged.
              */
             falseCalls: number;
+            /** @description True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects. */
+            ofObjects: boolean;
             /**
              * Format: int32
              * @description The number of defects that are marked with a box in the training images.
@@ -10185,6 +10218,13 @@ export interface components {
             countedLabel: components["schemas"]["Truth"];
             /** @description True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out. */
             notHeldOut: boolean;
+            /**
+             * Format: int32
+             * @description As in CollectionImage, if the request names a test item.
+             */
+            markedObjects: number;
+            /** Format: int32 */
+            missedObjects: number;
         };
         /** @description An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of each camera and view is listed. */
         UnconfirmedImage: {
@@ -10316,7 +10356,7 @@ export interface components {
             missed: number;
             /**
              * Format: double
-             * @description The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out.
+             * @description The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are left out. A part that the region stops without its model, as for an object at the border, counts for both versions.
              */
             callRate: number;
             /**

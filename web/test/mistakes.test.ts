@@ -8,6 +8,8 @@ test('a bad image that passes and a good image that does not are mistakes', () =
     verdicts.map((verdict): Counted => ({ label, verdict, isFitted: true, isFromLine: true })),
   )
   expect(countMistakes(images)).toEqual({
+    badObjects: 0,
+    ofObjects: false,
     bad: 4,
     missed: 1,
     good: 4,
@@ -18,4 +20,12 @@ test('a bad image that passes and a good image that does not are mistakes', () =
     taught: 0,
     badFromLine: 4,
   })
+})
+
+test('each marked object is a bad part', () => {
+  const images: Counted[] = [
+    { label: 'bad', verdict: 'PASS', markedObjects: 5, missedObjects: 2 },
+    { label: 'bad', verdict: 'REVIEW' },
+  ]
+  expect(countMistakes(images)).toMatchObject({ bad: 6, missed: 2, badObjects: 5, ofObjects: true })
 })

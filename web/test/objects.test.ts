@@ -79,3 +79,31 @@ test('of two slanted objects whose boxes overlap, only one has the label and the
   expect(toggleObject(marked, boxes, { x: 105, y: 105 })).toEqual([])
   expect(toggleObject(marked, boxes, { x: 200, y: 200 })).toEqual(marked)
 })
+
+test('long objects are turned upright for a taught model', () => {
+  const rectangle = (w: number, h: number) => ({
+    box: box(0, 0, w, h),
+    outline: [0, 1, 2, 3].map((i) => ({ x: i % 3 ? w : 0, y: i > 1 ? h : 0 })),
+  })
+  const isUpright = (card: string, object: rules.FoundObject) => {
+    const preset = toolPresets.find((it) => it.name === card)!
+    return /upright/.test(
+      rules.addObjectCheck(finderAlone, first(finderAlone), preset, [object], []),
+    )
+  }
+  expect(isUpright('surface', rectangle(100, 30))).toBe(true)
+  expect(isUpright('surface', rectangle(100, 90))).toBe(false)
+  expect(isUpright('model', rectangle(100, 30))).toBe(false)
+})
+
+test('a range can be typed with one end, and removed again', () => {
+  const yaml = withCheck(finderAlone, 'model')
+  const entry = ['regions', 1, 'each', 'ranges', 0]
+  const typed = rules.setRange(yaml, entry, 'area_px', [500, undefined])
+  expect(parse(typed)).toHaveProperty('regions.1.each.ranges', [{ area_px: [500, 1e9] }])
+  expect(rules.rangeOf(parse(typed), entry, 'area_px')).toEqual([500, undefined])
+  expect(parse(rules.withMeasuredSizes(yaml, typed))).toEqual(parse(typed))
+  expect(parse(rules.setRange(typed, entry, 'area_px', [undefined, undefined]))).toEqual(
+    parse(yaml),
+  )
+})

@@ -10,9 +10,9 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
-// TestSweeps draws blots of increasing size over barcodes. Error correction repairs small blots, but a code that is
+// TestSweepsOfCodes draws blots of increasing size over barcodes. Error correction repairs small blots, but a code that is
 // half covered must not pass. The recipe accepts any text, so that a misread shows up as a wrong PASS.
-func TestSweeps(t *testing.T) {
+func TestSweepsOfCodes(t *testing.T) {
 	testenv.Need(t, Load())
 	const width, height = 240, 100
 	for _, format := range []string{"datamatrix", "qr", "code128"} {

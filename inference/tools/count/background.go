@@ -69,11 +69,17 @@ func backgroundOf(crop *inspection.SavedCrop) vision.Background {
 // fitBackground fits the background within a polygon. In a box the fit starts from the border, because the objects of a
 // full blister outweigh their background. In any other polygon, it leaves out the pixels around the polygon.
 func fitBackground(pixels *vision.Raster, polygon []inspection.Point) vision.Background {
+	level, outside := samplingOf(pixels, polygon)
+	return vision.FitBackground(vision.Pyramid{}.Build(*pixels, level), level, outside, outside == nil)
+}
+
+// samplingOf returns the pyramid level at which the background within a polygon is fitted, and the areas that the fit
+// must leave out. There are none if the polygon is a box.
+func samplingOf(pixels *vision.Raster, polygon []inspection.Point) (level int, outside []inspection.Area) {
 	// Shrinking to this many pixels across averages a belt's texture out, but keeps a narrow margin around the objects.
 	const across = 64
-	level := vision.LevelFor(float64(min(pixels.W, pixels.H)), across)
+	level = vision.LevelFor(float64(min(pixels.W, pixels.H)), across)
 	box := inspection.Area{Polygon: polygon}.Bounds()
-	var outside []inspection.Area
 	if len(polygon) < 4 || slices.ContainsFunc(polygon, func(p inspection.Point) bool {
 		return p.X != box.X1 && p.X != box.X2 || p.Y != box.Y1 && p.Y != box.Y2
 	}) {
@@ -81,7 +87,7 @@ func fitBackground(pixels *vision.Raster, polygon []inspection.Point) vision.Bac
 		outer := inspection.BoxOf(pixels.Bounds().Inset(-1)).Polygon()
 		outside = []inspection.Area{{Polygon: slices.Concat(outer, outer[:1], polygon, polygon[:1])}}
 	}
-	return vision.FitBackground(vision.Pyramid{}.Build(*pixels, level), level, outside, outside == nil)
+	return level, outside
 }
 
 // railsOn returns the rails that stand out from a background, including their blurred edges.

@@ -17,17 +17,19 @@ type contrastMap struct {
 	// toFrame converts a point from cells to pixels of the frame. cellArea is the area of one cell, in square px.
 	toFrame  func(inspection.Point) inspection.Point
 	cellArea float64
-	// background is the background's colour at the region's centre.
-	background vision.Colour
-	cells      *vision.Raster
+	cells    *vision.Raster
+	polygon  inspection.Polygon // polygon is the region's outline, in cells.
+	// background is the fit that has been subtracted. The differences are scaled to the light in which the background has
+	// the grey level `light`.
+	background vision.Background
+	light      int
 	// brighter and darker say by how much a cell exceeds or falls short of the background, in the colour channel in
 	// which it does so most. A red part on a green belt has both, and a shadow is only darker. either is their maximum.
 	brighter, darker, either *image.Gray
 }
 
-// contrastMapOf reduces a region by about the factor `step`, and subtracts its background. The differences are scaled
-// to the light in which the background has the grey level `light`, or to the light at the centre if `light` is 0.
-func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
+// reducedRegion reduces a region by about the factor `step`, and fits its background. The caller must call subtract.
+func reducedRegion(crop inspection.Crop, step int) *contrastMap {
 	frame, pose := crop.Frame()
 	area := crop.Region().Rect()
 	m := &contrastMap{size: image.Pt(max(area.Dx()/step, 1), max(area.Dy()/step, 1))}
@@ -37,21 +39,21 @@ func contrastMapOf(crop inspection.Crop, step, light int) *contrastMap {
 	m.toFrame = func(p inspection.Point) inspection.Point {
 		return pose.ToFrame(inspection.Point{X: float64(area.Min.X) + p.X*scaleX, Y: float64(area.Min.Y) + p.Y*scaleY})
 	}
-	polygon := inspection.Polygon(crop.Region().Polygon).Map(func(p inspection.Point) inspection.Point {
+	m.polygon = inspection.Polygon(crop.Region().Polygon).Map(func(p inspection.Point) inspection.Point {
 		return inspection.Point{X: (p.X - float64(area.Min.X)) / scaleX, Y: (p.Y - float64(area.Min.Y)) / scaleY}
 	})
-	for span := range (inspection.Area{Polygon: polygon}).Spans(image.Rectangle{Max: m.size}) {
+	for span := range (inspection.Area{Polygon: m.polygon}).Spans(image.Rectangle{Max: m.size}) {
 		m.domain = append(m.domain, vision.Run{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X})
 	}
 	m.domain = vision.Union(m.domain)
 	m.cells = m.sample(&frame, min(step, 2))
-	background := fitBackground(m.cells, polygon)
-	m.background = background.At(inspection.Point{X: float64(m.size.X) / 2, Y: float64(m.size.Y) / 2})
-	if light == 0 {
-		light = m.background.Luma()
-	}
-	m.subtract(&background, light)
+	m.background = fitBackground(m.cells, m.polygon)
 	return m
+}
+
+// atCentre returns the colour of a fitted background at the region's centre.
+func (m *contrastMap) atCentre(b *vision.Background) vision.Colour {
+	return b.At(inspection.Point{X: float64(m.size.X) / 2, Y: float64(m.size.Y) / 2})
 }
 
 // sample returns the cells, in the frame's channel order. Each cell is the mean of n x n pixels, where n is 1 or 2.
@@ -107,7 +109,9 @@ func (m *contrastMap) sampleRow(row []byte, frame *inspection.Pixels, from inspe
 	}
 }
 
-func (m *contrastMap) subtract(background *vision.Background, light int) {
+// subtract fills in the contrasts. They refer to the light in which the background has the given colour.
+func (m *contrastMap) subtract(inLight vision.Colour) {
+	m.light = inLight.Luma()
 	// Below this grey level, a background says too little about the light to divide by it.
 	const darkest = 32
 	// The background changes slowly, so it is evaluated only once for each tile of a grid with this many columns.
@@ -119,8 +123,10 @@ func (m *contrastMap) subtract(background *vision.Background, light int) {
 	side := max(m.size.X/columns, 1)
 	for y := 0; y < m.size.Y; y += side {
 		for x := 0; x < m.size.X; x += side {
-			ground := background.At(inspection.Point{X: float64(x) + float64(side)/2, Y: float64(y) + float64(side)/2})
-			gain := max(light, darkest) << 8 / max(ground.Luma(), darkest)
+			ground := m.background.At(
+				inspection.Point{X: float64(x) + float64(side)/2, Y: float64(y) + float64(side)/2},
+			)
+			gain := max(m.light, darkest) << 8 / max(ground.Luma(), darkest)
 			if !m.cells.RGB {
 				slices.Reverse(ground[:])
 			}
@@ -160,6 +166,13 @@ func (m *contrastMap) medianGrey(cells vision.Region) uint8 {
 		}
 	}
 	return h.Quantile(0.5)
+}
+
+// relit returns the grey level that something at a cell would have in the light m.light. The result is 1 to 255.
+func (m *contrastMap) relit(grey uint8, at inspection.Point) float64 {
+	const darkest = 16 // Below this grey level, a background says too little about the light.
+	gain := float64(max(m.light, darkest)) / float64(max(m.background.At(at).Luma(), darkest))
+	return min(max(gain*float64(grey), 1), math.MaxUint8)
 }
 
 // plane returns the contrast of objects that look as the key `object` says.

@@ -35,8 +35,8 @@ type countKeys struct {
 	// `min_area_px`, `background`, `min_contrast`, `foreign_contrast` and `max_dust_px`.
 	FindOnly bool `yaml:"find_only"`
 	// With `find_only`: the colour of the background. The contrasts refer to the light in which the background has this
-	// colour. An image without objects is UNDETERMINED if its background differs by more than 25 %. Values: `[red,
-	// green, blue]` from 0 to 255. Default: any background.
+	// colour. An image is UNDETERMINED if its background has less than 55 % or more than 160 % of that light. From a
+	// difference of 30 %, so is an image that has no object, or that would fail. Values: `[red, green, blue]` from 0 to 255. Default: any background.
 	Background []float64 `yaml:"background"`
 	// With `find_only`: by how much an object differs from the background in at least one colour channel. Values: grey
 	// levels, 1 to 254. Default: 50.

@@ -124,31 +124,30 @@ func (f finder) Run(crop inspection.Crop) (any, error) {
 	if frame, _ := crop.Frame(); noise.Fills(frame) {
 		return census{refusal: noise.Refusal}, nil
 	}
-	m := f.contrastMap(crop)
-	found := f.find(m)
-	// A failed lamp, or a sheet that covers the belt, is fitted as the background and looks like an empty belt.
-	if len(found.objects) == 0 && !f.recognises(m.background) {
-		return census{refusal: inspection.Problemf("BACKGROUND_CHANGED",
-			"no object was found, and the background does not look as it did in the template: "+
-				"check the light, and whether something covers the background")}, nil
-	}
-	return found, nil
+	return f.inspect(crop), nil
 }
 
-// contrastMap reduces the region as far as the least area allows.
+// inspect returns what stands out from a region's background, or a refusal if that is not the recipe's background.
+func (f finder) inspect(crop inspection.Crop) census {
+	m := f.contrastMap(crop)
+	if !f.recognises(m, &m.background, usableLight) {
+		return census{refusal: backgroundChanged}
+	}
+	found := f.find(m)
+	onlyObjects := len(found.objects) > 0 && len(found.unknown) == 0 && found.specks <= maxSpecks
+	if !onlyObjects && !f.recognises(m, &m.background, usualLight) {
+		return census{refusal: backgroundChanged}
+	}
+	return found
+}
+
+// contrastMap reduces the region as far as the least area allows, and subtracts its background.
 func (f finder) contrastMap(crop inspection.Crop) *contrastMap {
 	const cellsAcross = 48 // The side of a square of the least area keeps at least this many cells.
-	light := 0
-	if f.background != nil {
-		light = max(f.background.Luma(), 1)
-	}
-	return contrastMapOf(crop, max(int(math.Sqrt(f.minArea)/cellsAcross), 1), light)
-}
-
-// recognises reports whether a colour is that of the recipe's background, allowing for a change in the light.
-func (f finder) recognises(seen vision.Colour) bool {
-	c := f.background
-	return c == nil || float64(c.Distance(seen)) <= lightMargin*float64(slices.Max(c[:]))+2*noiseMargin
+	m := reducedRegion(crop, max(int(math.Sqrt(f.minArea)/cellsAcross), 1))
+	f.correctFit(m)
+	m.subtract(*cmp.Or(f.background, new(m.atCentre(&m.background))))
+	return m
 }
 
 // find sorts everything that stands out from the background into objects, unknown blobs and dust.
@@ -169,6 +168,9 @@ func (f finder) find(m *contrastMap) (found census) {
 		// The fit does not follow every lens into the corners. What remains there has no edge.
 		if isCut && m.areaOf(cells) < m.areaOf(m.domain)/2 && !f.hasEdge(m, smooth, cells.Intersection(outline)) {
 			continue
+		}
+		if isCut && m.isCoveredBy(cells) {
+			return census{refusal: backgroundChanged}
 		}
 		seen = append(seen, cells)
 		b := m.measure(cells, material)
@@ -229,9 +231,17 @@ func (f finder) joinPieces(m *contrastMap, solid vision.Region) []vision.Region 
 //
 // Shadows stand out too. A soft shadow has no edge. A hard shadow touches its object, and is thinner than an object.
 func (f finder) addForeignBlobs(found *census, m *contrastMap, smooth *image.Gray, seen, material vision.Region) {
+	standsOut := m.above(smooth, f.foreignContrast)
+	// A part whose contrast is just about min_contrast gives only specks of material. They must neither pass as dust nor
+	// hide the part. Dust on a faint shading of the background stays dust.
+	for _, cells := range standsOut.Difference(seen.Dilate(edgeCells, m.size)).Components() {
+		if m.areaOf(cells) >= f.minArea && float64(cells.Histogram(smooth).Quantile(0.9)) >= 0.75*f.minContrast {
+			material = material.Difference(cells)
+		}
+	}
 	known := vision.Union(seen, material)
 	covered := known.Dilate(edgeCells, m.size)
-	rest := m.above(smooth, f.foreignContrast).Difference(covered)
+	rest := standsOut.Difference(covered)
 	if len(rest) == 0 {
 		return
 	}
@@ -244,6 +254,9 @@ func (f finder) addForeignBlobs(found *census, m *contrastMap, smooth *image.Gra
 		case m.areaOf(cells) <= f.maxDust:
 			found.specks++
 		case overlap(cells, besideSeen) && len(cells.FillUp().Difference(covered).Erode(thickness, m.size)) == 0:
+		case m.isCoveredBy(cells):
+			*found = census{refusal: backgroundChanged}
+			return
 		default:
 			b := m.measure(cells, cells)
 			b.fault = foreign
@@ -270,9 +283,11 @@ func (f finder) hasEdge(m *contrastMap, smooth *image.Gray, outline vision.Regio
 // measure describes a blob in pixels of the frame. Its grey level is that of the cells which are also in `material`.
 func (m *contrastMap) measure(cells, material vision.Region) blob {
 	object := objectOf(cells, m.toFrame)
+	median := m.medianGrey(cells.Intersection(material))
+	object.GreyLevel = m.relit(median, cells.Centroid(1))
 	return blob{
 		area:   int(m.areaOf(cells)),
-		median: m.medianGrey(cells.Intersection(material)),
+		median: median,
 		place:  object.Box,
 		object: object,
 	}

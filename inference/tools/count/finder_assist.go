@@ -32,6 +32,8 @@ func (finder) Sketch(_ *inspection.SavedCrop, output any) (marks []inspection.Ma
 var (
 	errNoWholeObject = errors.New("no whole object stands out from the background: " +
 		"use an image in which some objects lie apart, and away from the border")
+	errUnevenLight = errors.New("the background is not one evenly lit surface: " +
+		"light it more evenly, or draw the region around an even part of the background")
 	errUnevenBackground = errors.New("the background has marks that stand out as much as a wrong part would: " +
 		"draw the region around an even part of the background")
 )
@@ -43,11 +45,14 @@ const (
 	maxForeignContrast = 150
 )
 
-// Propose suggests settings from an image of good objects, which lie apart on their background.
+// Propose suggests settings from an image of good objects, which lie apart on their background. The settings take
+// objects of any shade, because the template seldom shows all good kinds. Teaching later limits their grey levels.
 func (finder) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
 	const cellsAcross = 640 // The sizes of the objects are not known yet, so the search uses a fixed resolution.
 	size := good.Of.Rect().Size()
-	m := contrastMapOf(good.SavedCrop, max(size.X, size.Y)/cellsAcross+1, 0)
+	m := reducedRegion(good.SavedCrop, max(size.X, size.Y)/cellsAcross+1)
+	background := m.atCentre(&m.background)
+	m.subtract(background)
 	best, isFound := bestCut(cutsOf(ctx, m))
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -55,11 +60,12 @@ func (finder) Propose(ctx context.Context, good inspection.GoodPart) (inspection
 	if !isFound {
 		return nil, errNoWholeObject
 	}
-	f := finder{object: best.object, background: &m.background, minContrast: best.contrast, grey: anyGrey}
+	f := finder{object: anyValue, background: &background, minContrast: best.contrast, grey: anyGrey}
 	f.fitAreas(best.smallest, best.largestSpeck)
-	m = f.contrastMap(good.SavedCrop)
-	if f.foreignContrast = f.quietContrast(ctx, m); f.foreignContrast > maxForeignContrast {
-		return nil, errUnevenBackground
+	f.foreignContrast = maxForeignContrast
+	f.foreignContrast = f.quietContrast(ctx, f.contrastMap(good.SavedCrop))
+	if err := f.passTemplate(ctx, good.SavedCrop); err != nil {
+		return nil, err
 	}
 	p := inspection.Proposal{
 		"find_only":        true,
@@ -74,12 +80,36 @@ func (finder) Propose(ctx context.Context, good inspection.GoodPart) (inspection
 	for _, key := range countOnlyKeys {
 		p[key] = nil
 	}
-	// Objects that are both brighter and darker than the background shine, so their grey level depends on their place.
-	if objects := f.find(m).objects; f.object != anyValue && len(objects) > 0 {
-		p["grey"] = greyLevelsOf(objects, float64(f.background.Luma()))
-	}
-	return p, ctx.Err()
+	return p, nil
 }
+
+// passTemplate widens the settings until they find no defect in the template. The search has seen the template at
+// another resolution, so a speck or a mark may only show now. The error says why no settings would do.
+func (f *finder) passTemplate(ctx context.Context, template inspection.Crop) error {
+	const tries, speckMargin = 8, 1.5
+	for i := 0; i < tries && f.foreignContrast <= maxForeignContrast && ctx.Err() == nil; i++ {
+		found := f.inspect(template)
+		switch {
+		case !found.refusal.IsZero():
+			return errUnevenLight
+		case len(found.objects) == 0:
+			return errNoWholeObject
+		case len(found.unknown) == 0 && found.specks <= maxSpecks:
+			return nil
+		}
+		if found.specks > maxSpecks || slices.ContainsFunc(found.unknown, isForeign) {
+			f.foreignContrast = math.Ceil(contrastStep * f.foreignContrast)
+		}
+		for _, b := range found.unknown {
+			if b.fault == tooSmall {
+				f.maxDust = max(f.maxDust, math.Ceil(min(speckMargin*float64(b.area), f.minArea)))
+			}
+		}
+	}
+	return cmp.Or(ctx.Err(), errUnevenBackground)
+}
+
+func isForeign(b blob) bool { return b.fault == foreign }
 
 // fitAreas sets the least area and the area of dust, from the smallest object and the largest speck of the template.
 func (f *finder) fitAreas(smallest, largestSpeck float64) {
@@ -94,7 +124,6 @@ func (f finder) quietContrast(ctx context.Context, m *contrastMap) float64 {
 	const margin, least = 1.5, 20
 	for f.foreignContrast = maxForeignContrast; f.foreignContrast > least/margin; f.foreignContrast /= contrastStep {
 		found := f.find(m)
-		isForeign := func(b blob) bool { return b.fault == foreign }
 		if slices.ContainsFunc(found.unknown, isForeign) || found.specks > maxSpecks/2 || ctx.Err() != nil {
 			break
 		}
@@ -102,23 +131,8 @@ func (f finder) quietContrast(ctx context.Context, m *contrastMap) float64 {
 	return math.Ceil(max(margin*f.foreignContrast, least))
 }
 
-// greyLevelsOf returns a wide range around the objects' grey levels. It only has to exclude a grossly wrong part,
-// because another check looks at each object.
-func greyLevelsOf(objects []blob, background float64) []float64 {
-	const shareOfLevel, shareOfContrast = 0.3, 0.45
-	margin := func(level float64) float64 {
-		return max(shareOfLevel*level, shareOfContrast*math.Abs(level-background)) + noiseMargin
-	}
-	seen := rangeOf(objects, func(b blob) float64 { return float64(b.median) })
-	return []float64{
-		math.Floor(max(seen.low-margin(seen.low), 0)),
-		math.Ceil(min(seen.high+margin(seen.high), math.MaxUint8)),
-	}
-}
-
 // cut is the result of one threshold on the template.
 type cut struct {
-	object   string
 	contrast float64
 	objects  int
 	// smallest and largestSpeck are areas in square px, among the blobs that do not touch the border.
@@ -128,7 +142,7 @@ type cut struct {
 	merit float64
 }
 
-// cutsOf tries each threshold on each plane. It returns the cuts that find a whole object.
+// cutsOf tries each threshold. It returns the cuts that find a whole object.
 func cutsOf(ctx context.Context, m *contrastMap) (cuts []cut) {
 	edges := image.NewGray(image.Rectangle{Max: m.size})
 	for i := range edges.Pix {
@@ -146,21 +160,19 @@ func cutsOf(ctx context.Context, m *contrastMap) (cuts []cut) {
 	}
 	allEdges := weight(m.domain, 1)
 	border := m.border()
-	for _, object := range []string{objectBright, objectDark, anyValue} {
-		for contrast := float64(leastContrast); contrast < 200 && ctx.Err() == nil; contrast *= contrastStep {
-			c := cut{object: object, contrast: math.Round(contrast)}
-			solid, specks := solidBlobs(m, m.above(m.plane(object), c.contrast), noiseCells)
-			objects := c.sort(m, solid.Components(), border)
-			outline := m.outlineOf(objects)
-			if c.smallest == 0 || len(outline) == 0 || specks > maxSpecks/2 {
-				continue
-			}
-			const leastSharpness = 2
-			if sharpness := weight(outline, 0.5) / outline.Area(); sharpness >= leastSharpness {
-				recall := weight(objects.Dilate(edgeCells, m.size).Intersection(m.domain), 1) / allEdges
-				c.merit = recall * recall * math.Sqrt(sharpness) / (1 + float64(specks)/maxSpecks)
-				cuts = append(cuts, c)
-			}
+	for contrast := float64(leastContrast); contrast < 200 && ctx.Err() == nil; contrast *= contrastStep {
+		c := cut{contrast: math.Round(contrast)}
+		solid, specks := solidBlobs(m, m.above(m.either, c.contrast), noiseCells)
+		objects := c.sort(m, solid.Components(), border)
+		outline := m.outlineOf(objects)
+		if c.smallest == 0 || len(outline) == 0 || specks > maxSpecks/2 {
+			continue
+		}
+		const leastSharpness = 2
+		if sharpness := weight(outline, 0.5) / outline.Area(); sharpness >= leastSharpness {
+			recall := weight(objects.Dilate(edgeCells, m.size).Intersection(m.domain), 1) / allEdges
+			c.merit = recall * recall * math.Sqrt(sharpness) / (1 + float64(specks)/maxSpecks)
+			cuts = append(cuts, c)
 		}
 	}
 	return cuts
@@ -194,25 +206,26 @@ func (c *cut) sort(m *contrastMap, blobs []vision.Region, border vision.Region) 
 	return vision.Union(blobs[:c.objects]...)
 }
 
-// bestCut returns the threshold in the middle of those that are nearly the best and agree on the number of objects,
-// so that the light may change in both directions. It prefers bright or dark objects to both kinds at once, because
-// shadows and burnt parts are then told from the objects more often.
+// bestCut returns one of the thresholds that are nearly the best and agree on the number of objects. It takes a low one,
+// which also finds fainter objects than the template's. As a margin for shadows, it takes neither the lowest one nor one
+// below a third of the highest.
 func bestCut(cuts []cut) (_ cut, isFound bool) {
-	const preferredFrom, goodFrom = 0.96, 0.94
+	const goodFrom = 0.94
 	if len(cuts) == 0 {
 		return cut{}, false
 	}
 	best := slices.MaxFunc(cuts, func(a, b cut) int { return cmp.Compare(a.merit, b.merit) }).merit
-	object := cuts[slices.IndexFunc(cuts, func(c cut) bool { return c.merit >= preferredFrom*best })].object
 	byNumber := map[int][]cut{}
 	var agreeing []cut
 	for _, c := range cuts {
-		if c.object != object || c.merit < goodFrom*best {
+		if c.merit < goodFrom*best {
 			continue
 		}
 		if byNumber[c.objects] = append(byNumber[c.objects], c); len(byNumber[c.objects]) > len(agreeing) {
 			agreeing = byNumber[c.objects]
 		}
 	}
-	return agreeing[len(agreeing)/2], true
+	highest := agreeing[len(agreeing)-1].contrast
+	at := slices.IndexFunc(agreeing, func(c cut) bool { return c.contrast >= highest/3 })
+	return agreeing[max(at, min(len(agreeing)-1, 1))], true
 }

@@ -90,12 +90,12 @@ func TestFinderHandsOnOrReportsWhatItSees(t *testing.T) {
 		"a sliver enters the image":     {part{ring(432, 200), cream}, 3, ""},
 		"dust":                          {part{disc(280, 200, 3), cream}, 2, ""},
 		"a fragment":                    {part{disc(280, 200, 9), cream}, 2, tooSmall},
-		"a scorched ring":               {part{third, rgb{170, 110, 70}}, 2, otherGrey},
+		"a scorched ring":               {part{third, rgb{170, 110, 70}}, 3, ""},
 		"a ring as bright as the belt":  {part{third, rgb{100, 100, 95}}, 2, "a blob"},
-		"a black ring":                  {part{third, rgb{35, 25, 20}}, 2, foreign},
-		"a black ring touches a good":   {part{ring(278, 80), rgb{35, 25, 20}}, 2, foreign},
-		"a black crumb":                 {part{disc(280, 200, 9), rgb{35, 25, 20}}, 2, foreign},
-		"a black ring enters the image": {part{ring(400, 200), rgb{35, 25, 20}}, 2, foreign},
+		"a black ring":                  {part{third, rgb{35, 25, 20}}, 3, ""},
+		"a black ring touches a good":   {part{ring(278, 80), rgb{35, 25, 20}}, 2, ""},
+		"a black crumb":                 {part{disc(280, 200, 9), rgb{35, 25, 20}}, 2, tooSmall},
+		"a black ring enters the image": {part{ring(400, 200), rgb{35, 25, 20}}, 3, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := onGreen(1, goodRings(test.part)...).Judge(t, wholeGreen, tool)

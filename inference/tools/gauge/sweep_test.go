@@ -132,7 +132,7 @@ func sizeSweep(fault string, sign float64, sized func(off float64) part, sizes .
 	}
 }
 
-func TestSweeps(t *testing.T) {
+func TestSweepsOfGauges(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it renders over a thousand images")
 	}

@@ -64,7 +64,7 @@ func judge(t testing.TB, p inspection.Pixels) tooltest.Ruling {
 	return tooltest.Frame{Pixels: p}.Judge(t, wholeLabel, tool(lot))
 }
 
-func TestSweeps(t *testing.T) {
+func TestSweepsOfPrint(t *testing.T) {
 	testenv.Need(t, load(lot))
 	good := label(t, "LOT 20394725")
 	covered := func(covers func(x, y, size float64) bool) func(tooltest.Step) inspection.Pixels {

@@ -154,6 +154,10 @@ func printSummary(a *cli.App, s *assayv1.CollectionSummary) error {
 				sourceNames[n.GetSource()], n.GetFlagged(), n.GetGood(), n.GetMissed(), n.GetBad())
 		}
 	})
+	if s.GetMistakes().GetOfObjects() {
+		fmt.Fprintln(a.Out, "Each marked object counts as a bad part. Any other image counts as one part, "+
+			"however many objects it shows.")
+	}
 	for _, note := range s.GetNotes() {
 		fmt.Fprintf(a.Out, "Note: %s.\n", cli.OneLine(note.GetText()))
 	}

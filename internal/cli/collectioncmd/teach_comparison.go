@@ -52,7 +52,11 @@ func writeComparisonRows(w io.Writer, c *assayv1.TeachingComparison) {
 	row("good images flagged", c.GetNewGood(), func(s *assayv1.VersionScore) string {
 		return fmt.Sprintf("%d of %d", s.GetFalseCalls(), c.GetNewGood())
 	})
-	row("bad images missed", c.GetNewBad(), func(s *assayv1.VersionScore) string {
+	missed := "bad images missed"
+	if c.GetOfObjects() {
+		missed = "bad objects missed"
+	}
+	row(missed, c.GetNewBad(), func(s *assayv1.VersionScore) string {
 		return fmt.Sprintf("%d of %d", s.GetMissed(), c.GetNewBad())
 	})
 	row("the line's parts flagged without a known defect", c.GetLineParts(), func(s *assayv1.VersionScore) string {

@@ -206,11 +206,15 @@ func printCounts(out io.Writer, r *assayv1.TeachingReport) {
 		out,
 		"\nThe model was tested on parts that it had not seen, at the threshold 0.5. The limits have 95 % confidence.",
 	)
-	fmt.Fprintf(out, "  It wrongly flagged %d of %d good parts, so up to %s could be flagged.\n",
-		falseCalls, good, eval.UpperLimit(falseCalls, good))
+	goodNoun, badNoun := "parts", "parts"
+	if r.GetOfObjects() { // One flagged object stops its whole image, but a bad object may come alone.
+		goodNoun, badNoun = "images", "objects"
+	}
+	fmt.Fprintf(out, "  It wrongly flagged %d of %d good %s, so up to %s could be flagged.\n",
+		falseCalls, good, goodNoun, eval.UpperLimit(falseCalls, good))
 	if bad > 0 {
-		fmt.Fprintf(out, "  It missed %d of %d bad parts, so up to %s could be missed.\n",
-			missed, bad, eval.UpperLimit(missed, bad))
+		fmt.Fprintf(out, "  It missed %d of %d bad %s, so up to %s could be missed.\n",
+			missed, bad, badNoun, eval.UpperLimit(missed, bad))
 	}
 	switch needed := eval.BadPartsNeeded(missed); {
 	case bad == 0:

@@ -108,6 +108,10 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if err != nil {
 		return err
 	}
+	if n := p.GetBadObjects(); n > 0 {
+		fmt.Fprintf(out, "\nMarked objects in the defective images: %d. The passed defects and the escapes count "+
+			"objects, and all other figures count images.\n", n)
+	}
 	if n := p.GetFittedImages(); n > 0 {
 		fmt.Fprintf(out, "\nImages that chose the recipe's settings: %d. Expect more mistakes on new parts.\n", n)
 	}

@@ -16,7 +16,7 @@ import (
 // the user guide, but works as fast as the settings allow. The test checks that the OK signal never comes on for a part
 // that should not pass.
 
-var fixtures = flag.Int("fixtures", 3, "the number of fixtures that TestStationSimulation runs")
+var fixtures = flag.Int("fixtures", 3, "the number of fixtures that TestStationSimulationOfAFixture runs")
 
 // fault is a malfunction that strikes at a random moment of an inspection. Calling inject causes the fault for the
 // given length of time.
@@ -156,7 +156,7 @@ func (s *shift) run() {
 	}
 }
 
-func TestStationSimulation(t *testing.T) {
+func TestStationSimulationOfAFixture(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates several fixtures")
 	}

@@ -311,7 +311,7 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 			}
 			p := inspection.Problemf("GATE_ESCAPES",
 				"allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
-				rule.MaxEscapes, r.ID, missed, set.Defective(), set.Name, note)
+				rule.MaxEscapes, r.ID, missed, r.Report.BadParts(set.Defective()), set.Name, note)
 			c.object(failsRule, draft.ObjectionEscapes, evidence{r, missed}, p)
 		}
 		// Count false calls only on images that the model was not trained on. Even a poor model passes its own training

@@ -112,3 +112,36 @@ func TestSharedNameAcceptsNoImage(t *testing.T) {
 		t.Errorf("got the accepted, passed and dropped images %s, want only S-2 accepted", got)
 	}
 }
+
+func TestANeighbourHidesNoEscapeFromTheReleaseRule(t *testing.T) {
+	marked, neighbour := inspection.Box{X2: 40, Y2: 40}, inspection.Box{X1: 30, X2: 70, Y2: 40}
+	flagging := func(class string, number int) *inspection.Judgement {
+		caps := inspection.RegionResult{
+			Name:    "cap",
+			Objects: []inspection.ObjectResult{{Box: marked}, {Box: neighbour}},
+		}
+		d := inspection.Defect{
+			Called: true,
+			Class:  class,
+			Region: "cap",
+			Object: number,
+			Box:    caps.Objects[number-1].Box,
+		}
+		return &inspection.Judgement{
+			Verdict: inspection.Review, Regions: []inspection.RegionResult{caps}, Defects: []inspection.Defect{d},
+		}
+	}
+	for _, class := range []string{inspection.ClassObjectAtBorder, "dent"} {
+		im := replay.ReplayImage{Item: "a", Truth: inspection.TruthDefective, Boxes: []inspection.Box{marked}}
+		im.Baseline = flagging("dent", 1)
+		im.Draft = flagging(class, 2)
+		var l losses
+		l.add(im, im.Boxes)
+		var gate check
+		gate.release.Accept = []string{"a"}
+		gate.objectToLosses(l, replay.Replay{}, &inspection.ReleaseRule{})
+		if len(gate.objections) != 1 || !strings.Contains(gate.objections[0].Text, "allows 0 escapes") {
+			t.Errorf("%s: got %+v, want an objection of the rule, which no consent lifts", class, gate.objections)
+		}
+	}
+}

@@ -77,6 +77,10 @@ func (t *tally) add(im ReplayImage) {
 	if im.Truth == inspection.TruthGood {
 		t.good = append(t.good, newGoodImage(im))
 	}
+	if j := im.Draft; im.Truth == inspection.TruthDefective && len(im.Boxes) > 0 && j != nil && j.ChecksObjects() {
+		t.ImagesWithBadObjects++
+		t.BadObjects += len(im.KnownDefect().ByPart(j))
+	}
 	if im.Fitted && im.Truth != inspection.TruthUndecided {
 		t.Fitted++
 	}

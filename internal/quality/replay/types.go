@@ -171,6 +171,10 @@ type Report struct {
 	ChangedClassOnly int `json:"changed_class_only,omitempty"`
 	// Lost counts regressions: defective images that pass with the edited recipe, but not with the active recipe.
 	Lost int `json:"lost"`
+	// BadObjects counts the marked objects, each of which is a bad part, and ImagesWithBadObjects the images that show
+	// them. Both are 0 unless the draft checks objects.
+	BadObjects           int `json:"bad_objects,omitempty"`
+	ImagesWithBadObjects int `json:"images_with_bad_objects,omitempty"`
 	// Fitted counts the labelled images for which ReplayImage.Fitted is true.
 	Fitted int `json:"fitted,omitempty"`
 
@@ -183,6 +187,9 @@ type Report struct {
 	DraftLatency    Latency `json:"draft_latency"`
 	BaselineLatency Latency `json:"baseline_latency"`
 }
+
+// BadParts returns the number of bad parts in the given number of bad images, which include those of the report.
+func (r *Report) BadParts(images int) int { return images - r.ImagesWithBadObjects + r.BadObjects }
 
 // Comparison contains the scores of the draft and of the active revision (the baseline) on one group of images.
 type Comparison struct {

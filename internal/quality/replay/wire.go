@@ -62,6 +62,8 @@ func fromReplay(r Replay) *assayv1.Replay {
 			Changed:          proto.FromInt(p.Changed),
 			ChangedClassOnly: proto.FromInt(p.ChangedClassOnly),
 			Lost:             proto.FromInt(p.Lost),
+			BadParts:         proto.FromInt(p.BadParts(p.All.Defective)),
+			BadObjects:       proto.FromInt(p.BadObjects),
 			FittedImages:     proto.FromInt(p.Fitted),
 			Unseen:           fromReplayComparison(p.Unseen),
 			Learned:          fromReplayComparison(p.Learned),

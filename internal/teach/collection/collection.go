@@ -61,6 +61,9 @@ type image struct {
 	objectLabels map[string][]inspection.ClassLabel // objectLabels has the labelled objects of each region.
 	// marks has the boxes that the page draws on the image. See thresholds.Scorer.Marks.
 	marks []inspection.Box
+	// markedObjects is the number of bad objects that are marked in the image, and missedObjects the number of those that
+	// are not found. Both are 0 unless the version checks objects. Image is then the result for the weakest of them.
+	markedObjects, missedObjects int
 }
 
 func (im image) outcome() assayv1.TestOutcome {
@@ -185,16 +188,7 @@ func (r *result) score(kept replay.Scores) {
 		im.fitted = r.version.Recipe.WasFittedTo(im.item.ID)
 		im.setSource(learned)
 		if j := im.kept.Draft; j != nil {
-			// A held-out score knows no mask and no minimum size, so it must not hide that a station passes a bad image.
-			isBad := im.item.Kind.Truth() == inspection.TruthDefective
-			if isBad && scorer.Score(im.item.Frame.View, *j, nil).Verdict == inspection.Pass {
-				im.heldOut = nil
-			}
-			j := new(im.withHeldOutAnswers(r.version.Recipe, *j))
-			atStation := scorer.Score(im.item.Frame.View, *j, im.heldOut)
-			im.verdict = atStation.Verdict
-			im.marks = scorer.Marks(atStation)
-			im.Image = scorer.Score(im.item.Frame.View, im.kept.WithoutOtherCalls(*j), im.heldOut)
+			im.scoreWith(scorer, *j, im.withHeldOutAnswers(r.version.Recipe, *j))
 		}
 	}
 	slices.SortFunc(r.images, func(a, b image) int {
@@ -243,6 +237,8 @@ func (r result) parts() (all []thresholds.Part) {
 		for _, im := range byPart[id] {
 			if rank(im) == rank(first) {
 				p.Images = append(p.Images, im.Image)
+				p.MarkedObjects += im.markedObjects
+				p.MissedObjects += im.missedObjects
 			}
 		}
 		all = append(all, p)

@@ -7,6 +7,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -30,12 +31,18 @@ func (r result) mistakes() *assayv1.Mistakes {
 			continue
 		}
 		passes := im.Verdict == inspection.Pass
-		if label == inspection.TruthGood {
+		m.OfObjects = m.OfObjects || im.kept.Draft.ChecksObjects()
+		switch {
+		case label == inspection.TruthGood:
 			m.Good++
 			if !passes {
 				m.FalseCalls++
 			}
-		} else {
+		case im.markedObjects > 0:
+			m.Bad += proto.FromInt(im.markedObjects)
+			m.BadObjects += proto.FromInt(im.markedObjects)
+			m.Missed += proto.FromInt(im.missedObjects)
+		default:
 			m.Bad++
 			if passes {
 				m.Missed++
@@ -77,6 +84,12 @@ func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 		judged.State = replay.ImageSame
 		judged.Draft = &j
 		one.score(replay.Scores{Images: map[string]replay.ReplayImage{it.ID: judged}})
-		return editor.Counted{Verdict: one.images[0].Verdict, NotHeldOut: one.images[0].isNotHeldOut()}, nil
+		im := one.images[0]
+		return editor.Counted{
+			Verdict:       im.Verdict,
+			NotHeldOut:    im.isNotHeldOut(),
+			MarkedObjects: im.markedObjects,
+			MissedObjects: im.missedObjects,
+		}, nil
 	}
 }

@@ -101,6 +101,9 @@ func countBySource(all []thresholds.Part) (counts []*assayv1.SourceCounts) {
 				if !p.Passes() {
 					n.Flagged++
 				}
+			case p.MarkedObjects > 0:
+				n.Bad += proto.FromInt(p.MarkedObjects)
+				n.Missed += proto.FromInt(p.MissedObjects)
 			default:
 				n.Bad++
 				if p.Passes() {
@@ -188,6 +191,8 @@ func fromImage(im image) *assayv1.CollectionImage {
 		Marks:   proto.MapSlice(im.marks[:min(len(im.marks), maxMarks)], proto.FromBox),
 
 		Misclassified: im.misclassified(),
+		MarkedObjects: proto.FromInt(im.markedObjects),
+		MissedObjects: proto.FromInt(im.missedObjects),
 	}
 	if j := im.kept.Draft; j != nil && j.Verdict == inspection.Undetermined {
 		m.Problem = j.Detail

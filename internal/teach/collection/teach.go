@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -258,10 +259,13 @@ func writeObjectSizes(made *teach.Taught, r *inspection.Recipe, model string) (e
 		if err == nil && sizes.MaxLength > 0 && g.Each.MaxLengthPx != sizes.MaxLength {
 			made.Recipe.YAML, err = recipe.SetObjectKey(made.Recipe.YAML, g.Name, "max_length_px", sizes.MaxLength)
 		}
+		if err == nil && len(sizes.Ranges) > 0 && !reflect.DeepEqual(g.Each.Ranges, sizes.Ranges) {
+			made.Recipe.YAML, err = recipe.SetObjectRanges(made.Recipe.YAML, g.Name, sizes.Ranges)
+		}
 		if err != nil {
 			return fmt.Errorf("%w: the sizes of the objects cannot be written into region %s (%s): "+
-				"give its key each size_px: [%g, %g] and max_length_px: %g, and teach again",
-				inspection.ErrRefused, g.Name, err.Error(), crop[0], crop[1], sizes.MaxLength)
+				"write its key each without anchors and aliases, and teach again",
+				inspection.ErrRefused, g.Name, err.Error())
 		}
 	}
 	return nil
@@ -335,8 +339,12 @@ func (d Deps) saveDraft(ctx context.Context, req draft.Request, made teach.Taugh
 	req.Recipes = []inspection.RecipeChange{made.Recipe}
 	req.Reason = fmt.Sprintf("taught from %d images", len(made.Items))
 	if r := made.Report; r.BadParts > 0 {
-		req.Reason += fmt.Sprintf("; found %d of %d bad parts, so up to %s could be missed",
-			r.Found, r.BadParts, eval.UpperLimit(r.BadParts-r.Found, r.BadParts))
+		noun := "parts"
+		if r.OfObjects {
+			noun = "objects"
+		}
+		req.Reason += fmt.Sprintf("; found %d of %d bad %s, so up to %s could be missed",
+			r.Found, r.BadParts, noun, eval.UpperLimit(r.BadParts-r.Found, r.BadParts))
 	}
 	if made.Hidden > 0 {
 		req.Reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*made.Hidden)

@@ -124,6 +124,9 @@ type Part struct {
 	Images   []Image
 	// Selected is true for a good part that is in the collection only because a model had flagged it.
 	Selected bool
+	// MarkedObjects counts the bad objects that are marked in the images, and MissedObjects those that are not found. Each
+	// entry of Images is then the weakest object of its image.
+	MarkedObjects, MissedObjects int
 }
 
 // Passes reports whether all of the part's images pass.

@@ -22,6 +22,9 @@ type DefectImage struct {
 	// Selected is true if the part comes from production. The defects that a model has found there tend to be easy to
 	// find, so they are not a fair test of the new model.
 	Selected bool
+	// IsObject is true if Image shows one of several loose objects. It then counts as a bad part of its own, although
+	// cross-validation holds it out together with the other objects of its Part.
+	IsObject bool
 }
 
 // LearnedDefect is a DefectImage resized to the model's input.
@@ -31,8 +34,8 @@ type LearnedDefect struct {
 	Boxes   []inspection.Box // Boxes marks the confirmed defects, in pixels of the resized image.
 	Class   string
 	Part    string
-	// Selected is as in DefectImage.
-	Selected bool
+	// Selected and IsObject are as in DefectImage.
+	Selected, IsObject bool
 	// Score is the trained model's anomaly score for this image. Below 0.5, the model misses the defect.
 	Score float64
 	// Guess is where the model locates the defect, in px of the original image.
@@ -83,6 +86,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 		}
 	}
 	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part, Selected: d.Selected}
+	out.IsObject = d.IsObject
 	out.given = inspection.Size{Width: im.facts.Width, Height: im.facts.Height}
 	w := float64(m.Size.Width)
 	h := float64(m.Size.Height)

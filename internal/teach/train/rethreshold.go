@@ -58,6 +58,7 @@ func (m *Model) Rethreshold(score float64) (err error) {
 	for _, list := range [][]HeldOutScore{v.Scores, v.Contradicted} {
 		for i := range list {
 			rescale(&list[i].Score)
+			rescale(&list[i].AtMarks)
 		}
 	}
 	v.FalseCalls, v.Escapes = v.At(ProposedScore)

@@ -2,9 +2,11 @@ package train
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/models"
 )
@@ -41,7 +43,24 @@ type HeldOutScore struct {
 	Part      string // Part identifies the physical part in the image. It may be empty.
 	Defective bool
 	Selected  bool    // Selected is as in DefectImage.
+	IsObject  bool    // IsObject is as in DefectImage.
 	Score     float64 // Score is the anomaly score, from 0 to 1.
+	// AtMarks is the highest score of a patch at the marked defects, on the scale of Score. It is 0 if there is no mark.
+	AtMarks float64
+}
+
+// IsCalled reports whether the model flags a good image, or finds the defect in a bad one. As in
+// inspection.KnownDefect, a call that lies beside all marks finds nothing.
+func (s HeldOutScore) IsCalled() bool {
+	return s.Score >= ProposedScore && (s.AtMarks == 0 || s.AtMarks >= ProposedScore)
+}
+
+// CountedPart returns the name of the part for which the image counts.
+func (s HeldOutScore) CountedPart() string {
+	if s.IsObject {
+		return s.Name
+	}
+	return cmp.Or(s.Part, s.Name)
 }
 
 // At returns how many good images would be flagged (falseCalls) and how many bad images would be missed (escapes) at
@@ -58,8 +77,8 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 	return falseCalls, escapes
 }
 
-// Parts counts the model's errors per physical part rather than per image. A part is flagged if any of its images
-// scores at least ProposedScore.
+// Parts counts the model's errors per physical part rather than per image. A part is flagged if any of its images is
+// called. Each bad object is a part, whereas the good objects of an image count together, because one of them stops all.
 func (v Validation) Parts() (counts models.HeldOut) {
 	good := map[string]bool{} // These two maps record, for each good or bad part, whether the model has flagged it.
 	bad := map[string]bool{}
@@ -68,8 +87,8 @@ func (v Validation) Parts() (counts models.HeldOut) {
 		if s.Defective {
 			called, count = bad, &counts.Found
 		}
-		part := cmp.Or(s.Part, s.Name)
-		isCalled := s.Score >= ProposedScore
+		part := s.CountedPart()
+		isCalled := s.IsCalled()
 		if !called[part] && isCalled {
 			*count++
 		}
@@ -105,6 +124,8 @@ func (scales fittedScales) validate(threshold float64, good []int) Validation {
 			Part:      t.partName(len(t.set.images) + k),
 			Defective: true,
 			Selected:  t.defects[k].Selected,
+			IsObject:  t.defects[k].IsObject,
+			AtMarks:   graph.ScoreOf(t.distanceAtMarks(e, k), threshold),
 			Score:     graph.ScoreOf(d, threshold),
 		})
 	}
@@ -118,6 +139,21 @@ func (scales fittedScales) validate(threshold float64, good []int) Validation {
 		v.Contradicted = contradicted(v.Scores[:v.Good], v.Scores[v.Good:])
 	}
 	return v
+}
+
+// distanceAtMarks returns the highest held-out distance among the patches at the marks of the k-th bad image, or 0 if
+// the image has no mark. The patches next to a mark count too, because a called box reaches into its neighbours.
+func (t *trainer) distanceAtMarks(e evidence, k int) (distance float64) {
+	const reach = 16 // in px of the input, which is about the side of a patch
+	image := len(t.set.images) + k
+	patches := e.distances(nil, t.foldOf[t.parts[image]], image)
+	for _, b := range t.defects[k].Boxes {
+		around := inspection.Box{X1: b.X1 - reach, Y1: b.Y1 - reach, X2: b.X2 + reach, Y2: b.Y2 + reach}
+		for _, p := range e.size.PatchesIn(around) {
+			distance = max(distance, patches[p], math.SmallestNonzeroFloat32)
+		}
+	}
+	return distance
 }
 
 // contradicted returns the images that are probably mislabelled, most suspicious first.

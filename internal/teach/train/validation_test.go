@@ -44,3 +44,16 @@ func TestHardCasesAreNoDoubtfulLabels(t *testing.T) {
 		t.Errorf("labels that lie apart: got %v, want only the bad image among the good ones", got)
 	}
 }
+
+func TestOnlyACallAtItsMarksFindsABadPart(t *testing.T) {
+	v := Validation{Scores: []HeldOutScore{
+		{Name: "a#1", Part: "a", Defective: true, IsObject: true, Score: 0.9},
+		{Name: "a#2", Part: "a", Defective: true, IsObject: true, Score: 0.4},
+		{Name: "b/top", Part: "b", Defective: true, Score: 0.9, AtMarks: 0.95},
+		{Name: "b/side", Part: "b", Defective: true, Score: 0.4},
+		{Name: "c", Part: "c", Defective: true, Score: 0.9, AtMarks: 0.3},
+	}}
+	if got := v.Parts(); got.BadParts != 4 || got.Found != 2 {
+		t.Errorf("got %+v, want that the first object and part b are found, of two objects and two parts", got)
+	}
+}

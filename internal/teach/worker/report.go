@@ -22,6 +22,8 @@ type Progress struct {
 // of its images is flagged.
 type Report struct {
 	models.HeldOut
+	// OfObjects is true if the model checks objects. HeldOut then counts bad objects, and good images.
+	OfObjects bool
 	// Selected is the number of bad parts that an earlier model had flagged. They are a biased sample, so they may
 	// overstate the new model's accuracy.
 	Selected int
@@ -208,7 +210,8 @@ func (t *TrainTask) report(m *train.Model, set trainingSet) (images []ScreenedIm
 		images = append(images, im)
 	}
 	r.HeldOut = m.Validation.Parts()
-	r.Selected = t.markMisjudged(images)
+	r.OfObjects = len(t.Objects) > 0
+	r.Selected = t.markMisjudged(images, m.Validation)
 	r.Boxes = m.Boxes()
 	r.DefectHead = m.Validation.DefectHead
 	r.Choice = m.Choice
@@ -218,21 +221,25 @@ func (t *TrainTask) report(m *train.Model, set trainingSet) (images []ScreenedIm
 
 // markMisjudged sets Misjudged on each image that the model gets wrong. images[i] must correspond to t.New[i]. It also
 // counts and returns the bad parts that are Selected, which means that an earlier model found them.
-func (t *TrainTask) markMisjudged(images []ScreenedImage) int {
+func (t *TrainTask) markMisjudged(images []ScreenedImage, v train.Validation) int {
+	partOf := map[string]string{}
 	found := map[string]bool{}
 	selected := map[string]bool{}
-	for i, im := range images {
-		if im.Learned && im.Defective && im.Score >= train.ProposedScore {
-			found[t.Parts[im.Name]] = true
+	for _, s := range v.Scores {
+		if !s.Defective {
+			continue
 		}
-		if im.Learned && t.New[i].Selected {
-			selected[t.Parts[im.Name]] = true
+		part := s.CountedPart()
+		partOf[s.Name] = part
+		found[part] = found[part] || s.IsCalled()
+		if s.Selected {
+			selected[part] = true
 		}
 	}
 	for i, im := range images {
 		wrong := im.Score >= train.ProposedScore
 		if im.Defective {
-			wrong = !found[t.Parts[im.Name]]
+			wrong = !found[partOf[im.Name]]
 		}
 		// In a dry run, the scores do not come from the final model, so no image is marked as misjudged.
 		images[i].Misjudged = im.Learned && wrong && !t.DryRun

@@ -86,7 +86,8 @@ type Example struct {
 type Draft struct {
 	Validation train.Validation
 	// Scores contains the model's raw scores, before any recipe rules. It covers the defective training images and the
-	// frames in TrainTask.ForChooser. A region that stands for each object has the highest score of its objects.
+	// frames in TrainTask.ForChooser. A region that stands for each object has the highest score of its objects,
+	// and each object also has its own.
 	Scores map[string]float64
 }
 
@@ -153,6 +154,7 @@ func (t *TrainTask) addImages(ctx context.Context, cfg train.Config, req *train.
 				Class:    e.Origin.Class,
 				Part:     t.Parts[e.Key()],
 				Selected: e.Selected,
+				IsObject: e.Object > 0,
 				Cell:     models.CellOf(t.regionOf(e.Frame)),
 			})
 		}
@@ -257,6 +259,7 @@ func (t *TrainTask) chooseThreshold(
 		regionOf[e.Key()] = e.WholeRegion().Key()
 	}
 	for _, defect := range m.Defects {
+		scores[defect.Name] = defect.Score
 		scores[regionOf[defect.Name]] = max(scores[regionOf[defect.Name]], defect.Score)
 	}
 	if err := t.scoreForChooser(ctx, cfg, m, images, scores); err != nil {
@@ -306,6 +309,7 @@ func (t *TrainTask) scoreForChooser(
 	for i, score := range all {
 		if key := frames[i].WholeRegion().Key(); score != inspection.NoScore {
 			scores[key] = max(scores[key], score)
+			scores[frames[i].Key()] = max(scores[frames[i].Key()], score)
 		}
 	}
 	return err

@@ -503,12 +503,13 @@ func (x *CollectionSummary) GetMistakes() *Mistakes {
 	return nil
 }
 
-// Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images. An image
-// that is gone or still waits for its test is in neither `bad` nor `good`.
+// Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except
+// that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in
+// neither `bad` nor `good`.
 type Mistakes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Bad   int32                  `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`
-	// The number of bad images with the outcome MISSED.
+	// The number of bad images and marked objects whose defect is not found. A call beside the mark finds nothing.
 	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
 	Good   int32 `protobuf:"varint,3,opt,name=good,proto3" json:"good,omitempty"`
 	// The number of good images that do not pass, including those that the recipe refuses.
@@ -524,7 +525,11 @@ type Mistakes struct {
 	// The number of images that are in neither `bad` nor `good`, because a model was taught from their part, and has no
 	// held-out result for them. A model nearly always judges such an image rightly, which proves nothing. An image that
 	// it judges wrongly even so is counted.
-	NotHeldOut    int32 `protobuf:"varint,20,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
+	NotHeldOut int32 `protobuf:"varint,20,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
+	// True if the version checks each object of an image.
+	OfObjects bool `protobuf:"varint,21,opt,name=of_objects,json=ofObjects,proto3" json:"of_objects,omitempty"`
+	// How many of `bad` are marked objects. The others are images.
+	BadObjects    int32 `protobuf:"varint,22,opt,name=bad_objects,json=badObjects,proto3" json:"bad_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -618,6 +623,20 @@ func (x *Mistakes) GetBadFromLine() int32 {
 func (x *Mistakes) GetNotHeldOut() int32 {
 	if x != nil {
 		return x.NotHeldOut
+	}
+	return 0
+}
+
+func (x *Mistakes) GetOfObjects() bool {
+	if x != nil {
+		return x.OfObjects
+	}
+	return false
+}
+
+func (x *Mistakes) GetBadObjects() int32 {
+	if x != nil {
+		return x.BadObjects
 	}
 	return 0
 }
@@ -725,7 +744,11 @@ type CollectionImage struct {
 	// the one box that came closest to being called, if any. A held-out score has no box.
 	Marks []*Box `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
 	// True for an unlabelled image of a production part that did not pass. Such an image can be confirmed only singly.
-	NotPassed     bool `protobuf:"varint,60,opt,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty"`
+	NotPassed bool `protobuf:"varint,60,opt,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty"`
+	// The number of marked objects in a bad image, if the version checks objects. Each of them counts as a bad part.
+	MarkedObjects int32 `protobuf:"varint,136,opt,name=marked_objects,json=markedObjects,proto3" json:"marked_objects,omitempty"`
+	// How many of the marked objects are not found. If there is one, the outcome is MISSED.
+	MissedObjects int32 `protobuf:"varint,137,opt,name=missed_objects,json=missedObjects,proto3" json:"missed_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -842,6 +865,20 @@ func (x *CollectionImage) GetNotPassed() bool {
 		return x.NotPassed
 	}
 	return false
+}
+
+func (x *CollectionImage) GetMarkedObjects() int32 {
+	if x != nil {
+		return x.MarkedObjects
+	}
+	return 0
+}
+
+func (x *CollectionImage) GetMissedObjects() int32 {
+	if x != nil {
+		return x.MissedObjects
+	}
+	return 0
 }
 
 type TestCollectionRequest struct {
@@ -1571,7 +1608,9 @@ type TeachingComparison struct {
 	// ordinary good training images were then used instead.
 	LineParts int32 `protobuf:"varint,9,opt,name=line_parts,json=lineParts,proto3" json:"line_parts,omitempty"`
 	// The number of frames that had passed, but now await review because the candidate flags them.
-	InReview      int32 `protobuf:"varint,10,opt,name=in_review,json=inReview,proto3" json:"in_review,omitempty"`
+	InReview int32 `protobuf:"varint,10,opt,name=in_review,json=inReview,proto3" json:"in_review,omitempty"`
+	// True if the model checks objects. new_bad and the misses then count marked objects instead of images.
+	OfObjects     bool `protobuf:"varint,20,opt,name=of_objects,json=ofObjects,proto3" json:"of_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1676,6 +1715,13 @@ func (x *TeachingComparison) GetInReview() int32 {
 	return 0
 }
 
+func (x *TeachingComparison) GetOfObjects() bool {
+	if x != nil {
+		return x.OfObjects
+	}
+	return false
+}
+
 // One version's results in a TeachingComparison.
 type VersionScore struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1684,7 +1730,7 @@ type VersionScore struct {
 	// How many of the new bad images the version misses.
 	Missed int32 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`
 	// The estimated fraction of production parts that the version flags, from 0 to 1. Parts with a confirmed defect are
-	// left out.
+	// left out. A part that the region stops without its model, as for an object at the border, counts for both versions.
 	CallRate float64 `protobuf:"fixed64,3,opt,name=call_rate,json=callRate,proto3" json:"call_rate,omitempty"`
 	// The number of parts on which call_rate was measured, or 0 if the rate is unknown.
 	Parts         int32 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`
@@ -2824,7 +2870,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf9\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\x02\n" +
 	"\bMistakes\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\x05R\x03bad\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x12\n" +
@@ -2836,13 +2882,17 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06taught\x18\a \x01(\x05R\x06taught\x12\"\n" +
 	"\rbad_from_line\x18\b \x01(\x05R\vbadFromLine\x12 \n" +
 	"\fnot_held_out\x18\x14 \x01(\x05R\n" +
-	"notHeldOut\"\x95\x01\n" +
+	"notHeldOut\x12\x1d\n" +
+	"\n" +
+	"of_objects\x18\x15 \x01(\bR\tofObjects\x12\x1f\n" +
+	"\vbad_objects\x18\x16 \x01(\x05R\n" +
+	"badObjects\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
 	"\aflagged\x18\x03 \x01(\x05R\aflagged\x12\x10\n" +
 	"\x03bad\x18\x04 \x01(\x05R\x03bad\x12\x16\n" +
-	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\xc4\x03\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\x94\x04\n" +
 	"\x0fCollectionImage\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.assay.v1.TestItemR\x04item\x12/\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x15.assay.v1.TestOutcomeR\aoutcome\x12+\n" +
@@ -2856,7 +2906,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\rmisclassified\x18( \x03(\tR\rmisclassified\x12#\n" +
 	"\x05marks\x18) \x03(\v2\r.assay.v1.BoxR\x05marks\x12\x1d\n" +
 	"\n" +
-	"not_passed\x18< \x01(\bR\tnotPassedB\b\n" +
+	"not_passed\x18< \x01(\bR\tnotPassed\x12&\n" +
+	"\x0emarked_objects\x18\x88\x01 \x01(\x05R\rmarkedObjects\x12&\n" +
+	"\x0emissed_objects\x18\x89\x01 \x01(\x05R\rmissedObjectsB\b\n" +
 	"\x06_cause\"U\n" +
 	"\x15TestCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
@@ -2928,7 +2980,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
 	"\b_classesB\v\n" +
 	"\t_detectorB\r\n" +
-	"\v_comparison\"\xf0\x02\n" +
+	"\v_comparison\"\x8f\x03\n" +
 	"\x12TeachingComparison\x12%\n" +
 	"\x0eactive_version\x18\x01 \x01(\tR\ractiveVersion\x12\x19\n" +
 	"\bnew_good\x18\x02 \x01(\x05R\anewGood\x12\x17\n" +
@@ -2941,7 +2993,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
 	"line_parts\x18\t \x01(\x05R\tlineParts\x12\x1b\n" +
 	"\tin_review\x18\n" +
-	" \x01(\x05R\binReview\"z\n" +
+	" \x01(\x05R\binReview\x12\x1d\n" +
+	"\n" +
+	"of_objects\x18\x14 \x01(\bR\tofObjects\"z\n" +
 	"\fVersionScore\x12\x1f\n" +
 	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
 	"falseCalls\x12\x16\n" +

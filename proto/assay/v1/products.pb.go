@@ -273,7 +273,9 @@ type HeldOutParts struct {
 	Found     int32 `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
 	GoodParts int32 `protobuf:"varint,3,opt,name=good_parts,json=goodParts,proto3" json:"good_parts,omitempty"`
 	// The number of good parts that the model wrongly flagged.
-	FalseCalls    int32 `protobuf:"varint,4,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	FalseCalls int32 `protobuf:"varint,4,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects.
+	OfObjects     bool `protobuf:"varint,5,opt,name=of_objects,json=ofObjects,proto3" json:"of_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -334,6 +336,13 @@ func (x *HeldOutParts) GetFalseCalls() int32 {
 		return x.FalseCalls
 	}
 	return 0
+}
+
+func (x *HeldOutParts) GetOfObjects() bool {
+	if x != nil {
+		return x.OfObjects
+	}
+	return false
 }
 
 type ErrorRates struct {
@@ -784,6 +793,8 @@ type TeachingReport struct {
 	GoodParts int32 `protobuf:"varint,4,opt,name=good_parts,json=goodParts,proto3" json:"good_parts,omitempty"`
 	// The number of good parts that the model wrongly flagged.
 	FalseCalls int32 `protobuf:"varint,5,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// True if the model checks objects. Each bad part is then an object, and each good part is an image with its objects.
+	OfObjects bool `protobuf:"varint,136,opt,name=of_objects,json=ofObjects,proto3" json:"of_objects,omitempty"`
 	// The number of defects that are marked with a box in the training images.
 	Boxes int32 `protobuf:"varint,6,opt,name=boxes,proto3" json:"boxes,omitempty"`
 	// The model's grade: standard, fine or multiscale.
@@ -899,6 +910,13 @@ func (x *TeachingReport) GetFalseCalls() int32 {
 		return x.FalseCalls
 	}
 	return 0
+}
+
+func (x *TeachingReport) GetOfObjects() bool {
+	if x != nil {
+		return x.OfObjects
+	}
+	return false
 }
 
 func (x *TeachingReport) GetBoxes() int32 {
@@ -1741,14 +1759,16 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06images\x18\x03 \x01(\x05R\x06images\x122\n" +
 	"\n" +
 	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\x121\n" +
-	"\bheld_out\x18\b \x01(\v2\x16.assay.v1.HeldOutPartsR\aheldOut\"\x81\x01\n" +
+	"\bheld_out\x18\b \x01(\v2\x16.assay.v1.HeldOutPartsR\aheldOut\"\xa0\x01\n" +
 	"\fHeldOutParts\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1d\n" +
 	"\n" +
 	"good_parts\x18\x03 \x01(\x05R\tgoodParts\x12\x1f\n" +
 	"\vfalse_calls\x18\x04 \x01(\x05R\n" +
-	"falseCalls\"g\n" +
+	"falseCalls\x12\x1d\n" +
+	"\n" +
+	"of_objects\x18\x05 \x01(\bR\tofObjects\"g\n" +
 	"\n" +
 	"ErrorRates\x12/\n" +
 	"\vfalse_calls\x18\x01 \x01(\v2\x0e.assay.v1.RateR\n" +
@@ -1786,7 +1806,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06stride\x18\t \x01(\rR\x06stride\x12\x16\n" +
 	"\x06serial\x18\n" +
 	" \x01(\tR\x06serial\x12\x12\n" +
-	"\x04path\x18\x14 \x01(\tR\x04path\"\x92\b\n" +
+	"\x04path\x18\x14 \x01(\tR\x04path\"\xb2\b\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -1794,7 +1814,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
 	"good_parts\x18\x04 \x01(\x05R\tgoodParts\x12\x1f\n" +
 	"\vfalse_calls\x18\x05 \x01(\x05R\n" +
-	"falseCalls\x12\x14\n" +
+	"falseCalls\x12\x1e\n" +
+	"\n" +
+	"of_objects\x18\x88\x01 \x01(\bR\tofObjects\x12\x14\n" +
 	"\x05boxes\x18\x06 \x01(\x05R\x05boxes\x12\x14\n" +
 	"\x05grade\x18F \x01(\tR\x05grade\x12\x14\n" +
 	"\x05width\x18G \x01(\x05R\x05width\x12\x16\n" +

@@ -1417,8 +1417,13 @@ type ReplayReport struct {
 	FittedImages int32 `protobuf:"varint,80,opt,name=fitted_images,json=fittedImages,proto3" json:"fitted_images,omitempty"`
 	// How many of the changed images keep their verdict, and differ only in the class that a classifier gives.
 	ChangedClassOnly int32 `protobuf:"varint,81,opt,name=changed_class_only,json=changedClassOnly,proto3" json:"changed_class_only,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The number of bad parts in the defective images. An image is one part, except that each marked object is a part of
+	// its own. ReplayScore counts its misses and its escapes among these parts.
+	BadParts int32 `protobuf:"varint,60,opt,name=bad_parts,json=badParts,proto3" json:"bad_parts,omitempty"`
+	// How many of bad_parts are marked objects.
+	BadObjects    int32 `protobuf:"varint,61,opt,name=bad_objects,json=badObjects,proto3" json:"bad_objects,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReplayReport) Reset() {
@@ -1531,6 +1536,20 @@ func (x *ReplayReport) GetFittedImages() int32 {
 func (x *ReplayReport) GetChangedClassOnly() int32 {
 	if x != nil {
 		return x.ChangedClassOnly
+	}
+	return 0
+}
+
+func (x *ReplayReport) GetBadParts() int32 {
+	if x != nil {
+		return x.BadParts
+	}
+	return 0
+}
+
+func (x *ReplayReport) GetBadObjects() int32 {
+	if x != nil {
+		return x.BadObjects
 	}
 	return 0
 }
@@ -2126,7 +2145,7 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\bended_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12.\n" +
 	"\x06report\x18\x13 \x01(\v2\x16.assay.v1.ReplayReportR\x06report\x12(\n" +
 	"\x04live\x18\x14 \x01(\v2\x14.assay.v1.LiveReplayR\x04live\x12\x18\n" +
-	"\askipped\x18\x15 \x01(\x05R\askipped\"\xf7\x03\n" +
+	"\askipped\x18\x15 \x01(\x05R\askipped\"\xb5\x04\n" +
 	"\fReplayReport\x12\x16\n" +
 	"\x06images\x18\x01 \x01(\x05R\x06images\x12\x18\n" +
 	"\amissing\x18\x02 \x01(\x05R\amissing\x12\x1a\n" +
@@ -2140,7 +2159,10 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x10baseline_latency\x18\n" +
 	" \x01(\v2\x17.assay.v1.ReplayLatencyR\x0fbaselineLatency\x12#\n" +
 	"\rfitted_images\x18P \x01(\x05R\ffittedImages\x12,\n" +
-	"\x12changed_class_only\x18Q \x01(\x05R\x10changedClassOnly\"\xc2\x01\n" +
+	"\x12changed_class_only\x18Q \x01(\x05R\x10changedClassOnly\x12\x1b\n" +
+	"\tbad_parts\x18< \x01(\x05R\bbadParts\x12\x1f\n" +
+	"\vbad_objects\x18= \x01(\x05R\n" +
+	"badObjects\"\xc2\x01\n" +
 	"\x10ReplayComparison\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\x05R\tdefective\x12\x1c\n" +

@@ -493,7 +493,10 @@ type TryImageResponse struct {
 	// The label that the image had for counted_verdict, which no longer holds once the label changes.
 	CountedLabel Truth `protobuf:"varint,101,opt,name=counted_label,json=countedLabel,proto3,enum=assay.v1.Truth" json:"counted_label,omitempty"`
 	// True if CollectionService would leave the image out of its counts. See Mistakes.not_held_out.
-	NotHeldOut    bool `protobuf:"varint,102,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
+	NotHeldOut bool `protobuf:"varint,102,opt,name=not_held_out,json=notHeldOut,proto3" json:"not_held_out,omitempty"`
+	// As in CollectionImage, if the request names a test item.
+	MarkedObjects int32 `protobuf:"varint,136,opt,name=marked_objects,json=markedObjects,proto3" json:"marked_objects,omitempty"`
+	MissedObjects int32 `protobuf:"varint,137,opt,name=missed_objects,json=missedObjects,proto3" json:"missed_objects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +606,20 @@ func (x *TryImageResponse) GetNotHeldOut() bool {
 		return x.NotHeldOut
 	}
 	return false
+}
+
+func (x *TryImageResponse) GetMarkedObjects() int32 {
+	if x != nil {
+		return x.MarkedObjects
+	}
+	return 0
+}
+
+func (x *TryImageResponse) GetMissedObjects() int32 {
+	if x != nil {
+		return x.MissedObjects
+	}
+	return 0
 }
 
 // One number that a tool has measured in an image.
@@ -1914,7 +1931,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\breadings\x18\x1e \x01(\bR\breadings\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe1\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x06\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
@@ -1927,7 +1944,9 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x0fcounted_verdict\x18d \x01(\x0e2\x11.assay.v1.VerdictR\x0ecountedVerdict\x124\n" +
 	"\rcounted_label\x18e \x01(\x0e2\x0f.assay.v1.TruthR\fcountedLabel\x12 \n" +
 	"\fnot_held_out\x18f \x01(\bR\n" +
-	"notHeldOut\x1aH\n" +
+	"notHeldOut\x12&\n" +
+	"\x0emarked_objects\x18\x88\x01 \x01(\x05R\rmarkedObjects\x12&\n" +
+	"\x0emissed_objects\x18\x89\x01 \x01(\x05R\rmissedObjects\x1aH\n" +
 	"\n" +
 	"ToolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +

@@ -136,7 +136,7 @@ func TestTaughtFinderHandsItsObjectsOn(t *testing.T) {
 	}
 	out := l.MustAssay("teach", "--detect", "--finder", "--name=cover", "--cycle-time=10m", "--size=128", "--release",
 		"--good", good, dir)
-	testutil.WantText(t, out, "nothing is tested", "of 8 good parts")
+	testutil.WantText(t, out, "nothing is tested", "of 8 good images")
 	testutil.WantText(t, l.MustAssay("recipes", "cover"), "margin_px: 18")
 	j := l.send("holed", renderDiscs(20, withHole(20))).Judgement
 	objects := j.Regions[1].Objects

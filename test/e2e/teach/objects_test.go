@@ -120,7 +120,7 @@ func TestSurfaceModelLearnsEachObjectAndThenTheDecisionsOnObjects(t *testing.T) 
 	testutil.WriteFile(t, filepath.Join(dir, "cover.yaml"), []byte(discsRecipe))
 	out := l.MustAssay("teach", "--recipe", filepath.Join(dir, "cover.yaml"), "--size=128", "--release",
 		filepath.Join(dir, "images"))
-	testutil.WantText(t, out, "cut off by the border", "touches another one", "no object is marked", "of 8 good parts")
+	testutil.WantText(t, out, "cut off by the border", "touches another one", "no object is marked", "of 8 good images")
 	if tr := l.training("1"); len(tr.Images) != 23 || slices.ContainsFunc(tr.Images, models.TrainingImage.Defective) {
 		t.Errorf("got %d training images, want the 23 whole and single discs of the good images", len(tr.Images))
 	}
@@ -135,6 +135,13 @@ func TestSurfaceModelLearnsEachObjectAndThenTheDecisionsOnObjects(t *testing.T) 
 		if slices.ContainsFunc(j.Judgement.Defects, isAtBorder) != want {
 			t.Errorf("a disc at the border that is %g px larger: got %+v", extra, j.Judgement)
 		}
+	}
+
+	// A larger disc is shrunk until it looks right to the model, so only its range can stop it.
+	larger := l.send("larger", renderDiscs(21, []disc{{x: 200, y: 120, extra: 12}})).Judgement
+	isTooLarge := func(d inspection.Defect) bool { return d.ValueName() == string(inspection.MeasureArea) }
+	if !slices.ContainsFunc(larger.Defects, isTooLarge) {
+		t.Errorf("got %+v, want a disc that is too large", larger)
 	}
 
 	// The collection's test must give each image the highest held-out score of its objects.

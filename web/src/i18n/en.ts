@@ -575,6 +575,7 @@ export const en = (part: string) => ({
     failed: (share: string) => `${share} failed`,
     p99: (time: string) => `99 % of verdicts within ${time}`,
     parts: 'Parts inspected',
+    imageIsOnePart: 'an image of several objects is one part',
     failedParts: (n: string) => `${n} failed`,
     firstPass: 'First-pass yield',
     passedAtOnce: (n: string, all: string) => `${n} of ${all} passed the first time`,

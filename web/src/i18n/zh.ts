@@ -539,6 +539,7 @@ export const zh = (part: string): Texts => ({
     failed: (share) => `${share} 不合格`,
     p99: (time) => `99 % 的判定用时不超过 ${time}`,
     parts: '检测件数',
+    imageIsOnePart: '含多个物体的图像计为一件',
     failedParts: (n) => `${n} 件不合格`,
     firstPass: '直通率',
     passedAtOnce: (n, all) => `${all} 件中 ${n} 件一次通过`,

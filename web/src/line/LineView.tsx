@@ -65,6 +65,7 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
             <Totals
               figures={data.samples.total}
               filter={data.filter}
+              recipes={data.recipes}
               previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}
             />
             <Losses data={data}>

@@ -161,7 +161,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   )
   return (
     <>
-      <Totals figures={lot.counts.total} filter={lot.filter} />
+      <Totals figures={lot.counts.total} filter={lot.filter} recipes={lot.recipes} />
       <Section title={text.counts}>
         <PlainTable
           titles={[

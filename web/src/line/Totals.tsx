@@ -8,7 +8,7 @@ import {
   partCount,
   undecided,
 } from './format.ts'
-import type { StatsFigures } from '../wire.gen.ts'
+import type { Recipe, StatsFigures } from '../wire.gen.ts'
 
 interface Total {
   title: string
@@ -23,13 +23,15 @@ interface Total {
 interface Props {
   figures: StatsFigures
   filter: Params
+  /** The products that the figures count. */
+  recipes: Recipe[]
   previous?: { title: string; figures: StatsFigures }
 }
 
 const badPassed = ({ parts }: StatsFigures) => parts.escaped + parts.freedBad
 
 /** The four figures of a period or a lot. All of them count parts, and none counts defects. */
-export function Totals({ figures, filter, previous }: Props) {
+export function Totals({ figures, filter, recipes, previous }: Props) {
   const { statistics: text, losses } = useApp().t
   const { parts, firstPassYield } = figures
   const yieldBefore = previous?.figures.firstPassYield ?? null
@@ -51,6 +53,7 @@ export function Totals({ figures, filter, previous }: Props) {
         text.failedParts(formatCount(parts.fail)),
         undecided(figures) > 0 && text.undecidedParts(formatCount(undecided(figures))),
         parts.retested > 0 && text.retested(formatCount(parts.retested)),
+        recipes.some(({ regions }) => regions.some(({ each }) => each)) && text.imageIsOnePart,
       ],
       link: imagesLink({ filter }, { verdict: 'FAIL,REVIEW,UNDETERMINED' }),
     },

@@ -53,6 +53,7 @@ const remedies: Partial<Record<Code, Place>> = {
   RECIPE_UNUSABLE: 'checks',
   RECIPE_FILE_UNUSED: 'versions',
   RECIPE_WITHOUT_IMAGE_SIZE: 'checks',
+  OBJECT_SIZE_UNCHECKED: 'images',
   REGION_PARTLY_SEEN: 'checks',
   RECIPE_UNPROVEN: 'images',
   MODEL_UNVALIDATED: 'review',

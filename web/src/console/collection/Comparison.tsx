@@ -36,7 +36,11 @@ export function Comparison({ comparison }: { comparison: TeachingComparison }) {
   const { active, candidate, newGood, newBad, lineParts, inReview, lost } = comparison
   const all: [string, number, (it: VersionScore) => string][] = [
     [text.falseCalls, newGood, (it) => text.outOf(it.falseCalls, newGood)],
-    [text.missed, newBad, (it) => text.outOf(it.missed, newBad)],
+    [
+      comparison.ofObjects ? text.missedObjects : text.missed,
+      newBad,
+      (it) => text.outOf(it.missed, newBad),
+    ],
     [text.callRate, lineParts, (it) => (it.parts ? `${Math.round(100 * it.callRate)} %` : '–')],
   ]
   const rows = all.filter(([, basis]) => basis > 0)

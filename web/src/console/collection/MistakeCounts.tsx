@@ -27,8 +27,13 @@ export function MistakeCounts({ now, before }: Props) {
     const was = old[images] === now[images] ? old[errors] : text.outOf(old[errors], old[images])
     return `${was} → ${outOf}`
   }
-  const missed = figure('missed', 'bad')
-  const falseCalls = figure('falseCalls', 'good')
+  let missed = figure('missed', 'bad')
+  let falseCalls = figure('falseCalls', 'good')
+  if (now.ofObjects) {
+    const withObjects = now.badObjects === now.bad ? 'objects' : 'both'
+    missed = text.units[now.badObjects ? withObjects : 'images'](missed)
+    falseCalls = text.units.images(falseCalls)
+  }
   if (now.bad + now.good === 0) {
     if (now.pending) return text.untested(now.pending)
     return now.notHeldOut ? text.nothingHeldOut(now.notHeldOut) : null

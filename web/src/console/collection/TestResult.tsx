@@ -64,7 +64,7 @@ export function TestResult({
   baseline?: CollectionSummary
 }) {
   const text = useTexts(texts).result
-  const { fitted } = useTexts(texts).mistakes
+  const { fitted, objectsAsParts } = useTexts(texts).mistakes
   const { entries } = useShownSet()
   const mistakes = mistakenOutcomes.flatMap((it) => entries.filter(({ outcome }) => outcome === it))
   const misclassified = entries.filter((it) => it.misclassified?.length)
@@ -94,6 +94,7 @@ export function TestResult({
         <div>
           {baseline && <b>{text.comparison}</b>}
           <SourceTable label={text.title} counts={summary.counts} before={baseline?.counts} />
+          {summary.mistakes?.ofObjects && <p className="muted">{objectsAsParts}</p>}
           {!!summary.mistakes?.fitted && <p className="muted">{fitted(summary.mistakes.fitted)}</p>}
           <Advice summary={summary} />
         </div>

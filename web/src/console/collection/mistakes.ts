@@ -13,6 +13,11 @@ export interface Counted {
   isFromLine?: boolean
   /** A model has learned the image's part, has no held-out result for the image, and judges it rightly. */
   isNotHeldOut?: boolean
+  /** The product checks each object of the image. */
+  hasObjects?: boolean
+  /** Each marked object of a bad image counts as a bad part. */
+  markedObjects?: number
+  missedObjects?: number
 }
 
 /** A good image that the product refuses is a false call too, because the line stops that part. */
@@ -26,9 +31,14 @@ export function countMistakes(images: Counted[]): Mistakes {
   const judged = labelled.filter(({ verdict }) => verdict)
   const counted = judged.filter((it) => !it.isNotHeldOut)
   const count = (matches: (image: Counted) => unknown) => counted.filter(matches).length
+  const withObjects = counted.filter((it) => it.label === 'bad' && it.markedObjects)
+  const sum = (key: 'markedObjects' | 'missedObjects') =>
+    withObjects.reduce((n, it) => n + (it[key] ?? 0), 0)
   return {
-    bad: count(({ label }) => label === 'bad'),
-    missed: count((it) => mistakeOf(it) === 'missed'),
+    bad: count((it) => it.label === 'bad' && !it.markedObjects) + sum('markedObjects'),
+    missed: count((it) => mistakeOf(it) === 'missed' && !it.markedObjects) + sum('missedObjects'),
+    badObjects: sum('markedObjects'),
+    ofObjects: count((it) => it.hasObjects) + withObjects.length > 0,
     good: count(({ label }) => label === 'good'),
     falseCalls: count((it) => mistakeOf(it) === 'flagged'),
     pending: labelled.length - judged.length,

@@ -24,7 +24,8 @@ function keptVerdict(entry: Entry | undefined, item: TestItem): Verdict | undefi
 /** How the node would count an image that the editor has tried. */
 export function countedAs(tried: Pick<Judged, 'verdict' | 'counted'> | undefined, item: TestItem) {
   if (tried?.counted?.label !== truths[labelOf(item)]) return { verdict: tried?.verdict }
-  return { verdict: tried.counted.verdict, isNotHeldOut: tried.counted.isNotHeldOut }
+  const { verdict, isNotHeldOut, markedObjects, missedObjects } = tried.counted
+  return { verdict, isNotHeldOut, markedObjects, missedObjects }
 }
 
 interface Options {
@@ -64,9 +65,11 @@ export function useStripMistakes({ collection, judged, revision, isChanged, ...e
     const verdict = keptVerdict(entry, item)
     const wasNotHeldOut =
       entry?.source === 'SCORE_SOURCE_LEARNED' && entry.outcome === 'TEST_OUTCOME_CORRECT'
-    before.push({ label, verdict, isNotHeldOut: wasNotHeldOut })
+    const { markedObjects, missedObjects } = entry ?? {}
+    before.push({ label, verdict, isNotHeldOut: wasNotHeldOut, markedObjects, missedObjects })
     const counted = countedAs(tried.get(image), item)
     now.set(image, {
+      hasObjects: tried.get(image)?.regions.some(({ objects }) => objects.length > 0),
       label,
       ...(!isChanged && verdict ? before.at(-1) : counted),
       isFitted: edit.isFitted(item),

@@ -12,7 +12,7 @@ import { texts } from './i18n/index.ts'
 const pollInterval = 30_000
 
 interface CountsProps {
-  counts: HeldOutParts
+  counts: Omit<HeldOutParts, 'ofObjects'> & Partial<HeldOutParts>
   /** A click on the counts shows their upper 95 % limits. Without this, the counts are inline text. */
   withLimits?: boolean
   /** Is shown below the limits. */
@@ -22,11 +22,12 @@ interface CountsProps {
 /** Errors on physical parts, such as "Missed 2 of 30, false calls 2 of 40". */
 export function QualityCounts({ counts, withLimits, children }: CountsProps) {
   const text = useTexts(texts).quality
-  const { badParts, found, goodParts, falseCalls } = counts
+  const { badParts, found, goodParts, falseCalls, ofObjects } = counts
   const missed = badParts - found
+  const objects = { ofObjects, badObjects: ofObjects ? badParts : 0 }
   const title = (
     <>
-      <MistakeCounts now={{ bad: badParts, missed, good: goodParts, falseCalls }} />
+      <MistakeCounts now={{ bad: badParts, missed, good: goodParts, falseCalls, ...objects }} />
       {badParts === 0 && text.noBadParts}
     </>
   )

@@ -137,8 +137,13 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
   )
 }
 
-const mistakesOf = ({ all, learned, fittedImages }: ReplayReport, side: 'draft' | 'baseline') => ({
-  bad: all.defective,
+const mistakesOf = (
+  { all, learned, fittedImages, badParts, badObjects }: ReplayReport,
+  side: 'draft' | 'baseline',
+) => ({
+  bad: badParts,
+  badObjects,
+  ofObjects: badObjects > 0,
   missed: all[side].missed,
   good: all[side].falseCalls.of,
   falseCalls: all[side].falseCalls.count,

@@ -34,7 +34,7 @@ export const reasons = {
   ALL_BLACK: 'The whole image is black. Check the lamp.',
   ALL_WHITE: 'The whole image is white. Shorten the exposure.',
   BACKGROUND_CHANGED:
-    'No object was found, and the background differs from the template. Check the light, and whether something covers the background.',
+    'The background differs from the template. Check the light, and whether something covers the background.',
   ONLY_NOISE: 'The image shows only noise. Check the camera, its gain and its cable.',
   OVEREXPOSED:
     'The box or its white patch is overexposed, which changes the colour. Shorten the exposure.',

@@ -21,7 +21,7 @@ export const reasons: typeof en = {
   REGION_TOO_SMALL: '方框过小。请沿工件方向将其画大一些。',
   ALL_BLACK: '整幅图像全黑。请检查光源。',
   ALL_WHITE: '整幅图像全白。请缩短曝光。',
-  BACKGROUND_CHANGED: '未找到物体，且背景与模板不同。请检查光源，以及背景是否被遮盖。',
+  BACKGROUND_CHANGED: '背景与模板不同。请检查光源，以及背景是否被遮盖。',
   ONLY_NOISE: '图像中只有噪声。请检查相机及其增益和线缆。',
   OVEREXPOSED: '方框内图像或其白色参照块过曝，颜色因此失真。请缩短曝光。',
   NO_COLOUR: '图像没有颜色。请将相机设为彩色格式。',

@@ -163,6 +163,8 @@ export const warnings = {
     `The product ${p.recipe} is not yet tested with bad parts, so it may miss many defects.`,
   MODEL_UNVALIDATED: (p: Params) =>
     `Nobody has confirmed a defect that the model ${p.model} found. Inspect a bad part, and confirm its defect.`,
+  OBJECT_SIZE_UNCHECKED: (p: Params) =>
+    `The product ${p.recipe} does not check the size of its objects, so a larger part, or two parts that touch, can pass. Teach it again, which measures the good objects.`,
   REGION_PARTLY_SEEN: (p: Params) =>
     `The model ${p.model} sees only the middle ${p.percent} % of the box ${p.region}, so it finds no defect in the rest. Draw the box in the shape of the model’s input, or use a version of the model that does not crop.`,
   MODEL_SKIPS_PIXELS: (p: Params) =>

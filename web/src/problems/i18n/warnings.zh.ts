@@ -134,6 +134,8 @@ export const warnings: typeof en = {
   RECIPE_UNPROVEN: (p) => `产品 ${p.recipe} 尚未用不良品测试，可能漏检很多缺陷。`,
   MODEL_UNVALIDATED: (p) =>
     `模型 ${p.model} 报出的缺陷尚未有人确认。请检测一个不良品，并确认其缺陷。`,
+  OBJECT_SIZE_UNCHECKED: (p) =>
+    `产品 ${p.recipe} 不检查物体的尺寸，更大的工件或两个相互接触的工件可能被放行。请重新示教，示教会测量合格物体。`,
   REGION_PARTLY_SEEN: (p) =>
     `模型 ${p.model} 只能看到检查框 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制检查框，或改用不裁剪的模型版本。`,
   MODEL_SKIPS_PIXELS: (p) =>

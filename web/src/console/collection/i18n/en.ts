@@ -4,6 +4,13 @@ import { byValue, count } from '../../../i18n/helpers.ts'
 export const en = {
   mistakes: {
     outOf: (n: number, of: number) => `${n} of ${of}`,
+    units: {
+      images: (figure: string) => `${figure} images`,
+      objects: (figure: string) => `${figure} objects`,
+      both: (figure: string) => `${figure} objects and unmarked images`,
+    },
+    objectsAsParts:
+      'Each marked object counts as a bad part. Any other image counts as one part, however many objects it shows.',
     both: (missed: string, falseCalls: string) => `Missed ${missed}, false calls ${falseCalls}`,
     onlyBad: (missed: string) => `Missed ${missed}`,
     onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
@@ -148,6 +155,7 @@ export const en = {
     candidate: 'New model',
     falseCalls: 'Good images flagged',
     missed: 'Bad images missed',
+    missedObjects: 'Bad objects missed',
     callRate: 'The line’s parts flagged without a known defect',
     outOf: (n: number, total: number) => `${n} of ${total}`,
     lost: (n: number) =>

@@ -3,6 +3,12 @@ import type { en } from './en.ts'
 export const zh: typeof en = {
   mistakes: {
     outOf: (n, of) => `${n} / ${of}`,
+    units: {
+      images: (figure) => `${figure} 张图像`,
+      objects: (figure) => `${figure} 个物体`,
+      both: (figure) => `${figure}（物体及未标记的图像）`,
+    },
+    objectsAsParts: '每个已标记的物体计为一个不良品。其他图像无论含多少物体，都计为一个工件。',
     both: (missed, falseCalls) => `漏检 ${missed}，误报 ${falseCalls}`,
     onlyBad: (missed) => `漏检 ${missed}`,
     onlyGood: (falseCalls) => `误报 ${falseCalls}`,
@@ -138,6 +144,7 @@ export const zh: typeof en = {
     candidate: '新模型',
     falseCalls: '被报出的良品图像',
     missed: '漏检的不良图像',
+    missedObjects: '漏检的不良物体',
     callRate: '产线上无已知缺陷工件的报出率',
     outOf: (n, total) => `${n} / ${total}`,
     lost: (n) =>

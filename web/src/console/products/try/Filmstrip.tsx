@@ -30,7 +30,13 @@ export interface Judged {
   image: StripImage
   verdict: Verdict
   /** How the node counts an image of the collection, for as long as the image keeps that label. */
-  counted?: { verdict: Verdict; label: string; isNotHeldOut: boolean }
+  counted?: {
+    verdict: Verdict
+    label: string
+    isNotHeldOut: boolean
+    markedObjects?: number
+    missedObjects?: number
+  }
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
@@ -50,6 +56,8 @@ export const verdictsOf = (response?: TryImageResponse): Pick<Judged, 'verdict' 
     verdict: parseVerdict(response.countedVerdict),
     label: response.countedLabel,
     isNotHeldOut: response.notHeldOut,
+    markedObjects: response.markedObjects,
+    missedObjects: response.missedObjects,
   },
 })
 

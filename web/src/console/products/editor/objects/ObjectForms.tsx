@@ -17,7 +17,8 @@ import type { Bench } from '../useBench.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
 import { useTemplateObjects } from './find.ts'
 import { texts } from './i18n/index.ts'
-import { addObjectCheck, finderOf, ignoredBorders, setIgnoredBorders, toolOf } from './rules.ts'
+import { ObjectRanges } from './ObjectRanges.tsx'
+import { addObjectCheck, finderOf, ignoredBorders, setIgnoredBorders } from './rules.ts'
 import './style.css'
 
 /** The cards whose checks can judge an object. */
@@ -121,6 +122,7 @@ export function ObjectSettings({ region }: { region: Shape }) {
         />
         {text.nonePasses}
       </label>
+      <ObjectRanges region={region} />
     </>
   )
 }
@@ -130,8 +132,6 @@ export function CropSettings({ region }: { region: Shape }) {
   const text = useTexts(texts)
   const { recipe } = useEditing()
   const at = (key: string) => [...region.path, 'each', key]
-  const finder = finderOf(recipe, region)
-  const isCounted = finder && valueAt(recipe, ['tools', toolOf(recipe, finder), 'count'])
   return (
     <>
       <div className="pair">
@@ -141,7 +141,7 @@ export function CropSettings({ region }: { region: Shape }) {
           <NumberSetting label={text.maxLength} path={at('max_length_px')} required />
         )}
       </div>
-      {!!isCounted && <FlagSetting label={text.upright} path={at('upright')} />}
+      <FlagSetting label={text.upright} path={at('upright')} />
     </>
   )
 }

@@ -40,7 +40,7 @@ export const findersOf = (recipe: Recipe) =>
 export const idleFinders = (recipe: Recipe) =>
   findersOf(recipe).flatMap((it) => (handsOn(recipe, it) ? [] : nameOf(recipe, it)))
 
-/** Mirrors inspection.Object.Length. */
+/** Mirrors inspection.Object.Extent. */
 function lengthOf({ box, outline = [] }: FoundObject): number {
   let length = Math.max(box.x2 - box.x1, box.y2 - box.y1)
   for (const p of outline) {
@@ -50,6 +50,25 @@ function lengthOf({ box, outline = [] }: FoundObject): number {
 }
 
 const longest = (objects: FoundObject[]) => Math.max(0, ...objects.map(lengthOf))
+
+/**
+ * Whether an object is so long that a model should see it upright. Its width is measured across the line between the
+ * two most distant points of its outline. For a square that gives a ratio of 1, and for a long rectangle half its ratio.
+ */
+function isLong(object: FoundObject): boolean {
+  const leastRatio = 1.3
+  const { outline = [] } = object
+  const length = lengthOf(object)
+  const ends = outline
+    .flatMap((p) => outline.map((q) => [p, q]))
+    .find(([p, q]) => Math.hypot(p.x - q.x, p.y - q.y) === length)
+  if (!ends) return false
+  const [p, q] = ends
+  const across = outline.map(
+    ({ x, y }) => ((q.x - p.x) * (y - p.y) - (q.y - p.y) * (x - p.x)) / length,
+  )
+  return length >= leastRatio * (Math.max(...across) - Math.min(...across))
+}
 
 /** The objects that a detector hands on are no defects by themselves. A rule that counts a class stays. */
 function withoutCalls(yaml: string, tool: string): string {
@@ -79,6 +98,8 @@ export function addObjectCheck(
     of: nameOf(recipe, finder),
     max: Math.min(Math.max(10, 2 * objects.length), maxObjects),
     margin_px: Math.max(2, Math.round((hasOneSize ? 0.25 : 0.05) * longest(objects))),
+    // An imported model has been trained on crops that the page knows nothing about.
+    ...(preset.name !== 'model' && objects.some(isLong) && { upright: true }),
   }
   const region = { name: freeName(preset.name, regionTexts(recipe, 'name')), each }
   const added = setValue(withoutCalls(yaml, toolOf(recipe, finder)), path, region)
@@ -106,6 +127,29 @@ export function setIgnoredBorders(yaml: string, each: Path, sides: string[], goo
   return setValue(text, length, Math.ceil(1.1 * longest(good)))
 }
 
+/** The highest limit of each key in an entry of `ranges`. Mirrors recipe.rangeKeyOf. */
+export const rangeKeys = { area_px: 1e9, length_px: 1e5, solidity: 1, grey: 255 }
+
+export type RangeKey = keyof typeof rangeKeys
+
+/** The limits of one key in an entry of `ranges`. An end that limits nothing is undefined. */
+export function rangeOf(recipe: Recipe, entry: Path, key: RangeKey) {
+  const [low, high] = listAt(recipe, [...entry, key]).map(Number)
+  return [low || undefined, high === rangeKeys[key] && key.endsWith('_px') ? undefined : high]
+}
+
+/** Sets the limits of one key in an entry of the list `ranges`, and creates that list if it is missing. */
+export function setRange(yaml: string, entry: Path, key: RangeKey, ends: (number | undefined)[]) {
+  const [low, high] = ends
+  const list = entry.slice(0, -1)
+  if (low === undefined && high === undefined) {
+    return removeValue(yaml, [...entry, key], list.length - 1)
+  }
+  const range = [low ?? 0, high ?? rangeKeys[key]]
+  if (listAt(parseRecipe(yaml)!, list).length === 0) return setValue(yaml, list, [{ [key]: range }])
+  return setValue(yaml, [...entry, key], range)
+}
+
 /** Takes over the sizes that teaching has measured on the objects. `taught` is the recipe that teaching has returned. */
 export function withMeasuredSizes(yaml: string, taught: string): string {
   const recipe = parseRecipe(yaml) ?? {}
@@ -113,7 +157,7 @@ export function withMeasuredSizes(yaml: string, taught: string): string {
   let text = yaml
   for (const region of shapesOf(recipe).filter(({ finder }) => finder)) {
     const index = regionTexts(measured, 'name').indexOf(nameOf(recipe, region))
-    for (const key of ['size_px', 'max_length_px']) {
+    for (const key of ['size_px', 'max_length_px', 'ranges']) {
       const size = valueAt(measured, ['regions', index, 'each', key])
       if (size) text = setValue(text, [...region.path, 'each', key], size)
     }

@@ -2,7 +2,7 @@ import { byValue, count } from '../../../../../i18n/helpers.ts'
 
 export const en = {
   finding: 'Finding the objects…',
-  found: (n: number) => `The image shows ${count(n, 'whole object')}.`,
+  found: (n: number) => `The template shows ${count(n, 'whole object')}.`,
   question: 'What do you want to check on each object?',
   offer: 'Add a check of each object',
   toChoose: 'Choose what to check on each object.',
@@ -28,4 +28,16 @@ export const en = {
   margin: 'Margin around each, px',
   maxLength: 'Longest good object, px',
   upright: 'Turn long objects upright',
+  ranges: 'Size of a good object',
+  noRanges: 'Size of a good object: not checked',
+  rangesHint:
+    'An object outside these ranges goes to review, for example a larger part or two parts that touch. Teaching measures them. For your own model, you can type them.',
+  measures: {
+    area_px: 'Area, px²',
+    length_px: 'Length, px',
+    solidity: 'Solidity',
+    grey: 'Grey level',
+  },
+  ends: ['From', 'To'],
+  anySize: 'any',
 }

@@ -2,7 +2,7 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   finding: '正在查找物体…',
-  found: (n) => `图像中有 ${n} 个完整的物体。`,
+  found: (n) => `模板中有 ${n} 个完整的物体。`,
   question: '要在每个物体上检查什么？',
   offer: '添加对每个物体的检查项',
   toChoose: '请选择要在每个物体上检查什么。',
@@ -28,4 +28,16 @@ export const zh: typeof en = {
   margin: '物体四周的余量（像素）',
   maxLength: '良品的最大长度（像素）',
   upright: '将细长物体转正',
+  ranges: '合格物体的尺寸',
+  noRanges: '合格物体的尺寸：未检查',
+  rangesHint:
+    '超出这些范围的物体会交人工复判，例如更大的工件或两个相互接触的工件。示教会测量这些范围；使用自己的模型时可以手动输入。',
+  measures: {
+    area_px: '面积（像素²）',
+    length_px: '长度（像素）',
+    solidity: '密实度',
+    grey: '灰度',
+  },
+  ends: ['下限', '上限'],
+  anySize: '不限',
 }

@@ -1,7 +1,8 @@
 // The form of a count that only finds objects for another check.
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { NumberSetting } from '../../controls.tsx'
+import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
+import { texts as editorTexts } from '../../i18n/index.ts'
 import { isProposed } from '../../proposal.ts'
 import { keysAt, listAt, parseRecipe, toolsOf } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
@@ -16,11 +17,18 @@ export function FinderSettings({ path }: ToolFormProps) {
 
 export function FinderSegmentation({ path }: ToolFormProps) {
   const text = useTexts(texts)
+  const { object, objects } = useTexts(editorTexts)
   const { recipe } = useEditing()
   const at = (...keys: Path) => [...path, 'count', ...keys]
   const hasGrey = listAt(recipe, at('grey')).length > 0
   return (
     <div className="pair">
+      <ChoiceSetting
+        label={object}
+        path={at('object')}
+        options={[['any', text.anyShade], ...Object.entries(objects)]}
+        fallback="any"
+      />
       <NumberSetting
         label={text.minContrast}
         path={at('min_contrast')}
@@ -35,7 +43,7 @@ export function FinderSegmentation({ path }: ToolFormProps) {
 
 /**
  * Removes the proposed image limits of a product whose only tool is a finder. The mean brightness depends on the number
- * of objects, so these limits would stop a healthy line. The finder's own grey levels watch the light instead.
+ * of objects, so these limits would stop a healthy line. The finder watches the light on its background instead.
  */
 export function withoutImageLimits(yaml: string): string {
   const recipe = parseRecipe(yaml)!

@@ -45,6 +45,7 @@ export const en = {
   maxRailArea: 'Ignore rails up to, px²',
   anyShape: 'Accept any shape',
   anyColour: 'Accept any colour',
+  anyShade: 'Of any shade',
   darkest: 'Darkest grey level',
   brightest: 'Brightest grey level',
   greyHint: (dust: number) =>

@@ -44,6 +44,7 @@ export const zh: typeof en = {
   maxRailArea: '忽略导轨的面积上限（像素²）',
   anyShape: '接受任意形状',
   anyColour: '接受任意颜色',
+  anyShade: '任意深浅',
   darkest: '最低灰度',
   brightest: '最高灰度',
   greyHint: (dust) =>
