@@ -9,10 +9,14 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// releaseStaleDraft saves a draft, and lets a colleague release another change and roll it back. The draft must be
-// refused after both steps, because its author has seen neither. The oracle goes on checking each part against the
-// revision that should be active.
-func (c *cell) releaseStaleDraft(op operation) {
+// withStaleDraft returns the work of an action that saves a draft, makes a change, and then tries to release the draft.
+func withStaleDraft(change func(*cell, operation)) func(*cell, operation) {
+	return func(c *cell, op operation) { c.releaseStaleDraft(op, change) }
+}
+
+// releaseStaleDraft checks that a draft is refused after a change that its author has not seen. The oracle goes on
+// checking each part against the revision that should be active.
+func (c *cell) releaseStaleDraft(op operation, change func(*cell, operation)) {
 	r := c.stations[op.station].recipe
 	var base int32
 	saved := command(c, operation{node: op.node}, func(ctx context.Context, n *node) (*assayv1.Draft, error) {
@@ -33,9 +37,6 @@ func (c *cell) releaseStaleDraft(op operation) {
 		response, err := stream.CloseAndRecv()
 		return response.GetDraft(), err
 	})
-	if saved == nil {
-		return
-	}
 	release := func(ctx context.Context, n *node) (*assayv1.ReleaseDraftResponse, error) {
 		request := &assayv1.ReleaseDraftRequest{Id: saved.GetId(), By: engineer, Reason: reason, Override: true}
 		response, err := assayv1.NewDraftServiceClient(n.conn).ReleaseDraft(ctx, request)
@@ -45,10 +46,8 @@ func (c *cell) releaseStaleDraft(op operation) {
 		return response, err
 	}
 	known := max(r.number, base)
-	for _, change := range []func(operation){c.changeLimit, c.rollBack} {
-		if change(op); r.number > known && command(c, op, release) != nil {
-			c.fail("a stale draft is refused", "draft %s is based on revision %d, and was released after revision %d",
-				saved.GetId(), base, r.number)
-		}
+	if change(c, op); saved != nil && r.number > known && command(c, op, release) != nil {
+		c.fail("a stale draft is refused", "draft %s is based on revision %d, and was released after revision %d",
+			saved.GetId(), base, r.number)
 	}
 }

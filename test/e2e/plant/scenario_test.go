@@ -89,18 +89,17 @@ var containmentActions = []*action{
 
 var releaseActions = []*action{
 	{
-		text:   "the recipe of {station} is released with its other threshold",
+		text:   "the recipe of {station} is released with its other threshold, and then a stale draft",
 		weight: 4,
 		slow:   1,
-		work:   (*cell).changeLimit,
+		work:   withStaleDraft((*cell).changeLimit),
 	},
 	{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 1, work: (*cell).renameView},
-	{text: "the recipe of {station} is rolled back", weight: 3, slow: 1, work: (*cell).rollBack},
 	{
-		text:   "a draft for the recipe of {station} is released after a colleague's release, and after its rollback",
-		weight: 2,
-		slow:   3,
-		work:   (*cell).releaseStaleDraft,
+		text:   "the recipe of {station} is rolled back, and then a stale draft is released",
+		weight: 3,
+		slow:   1,
+		work:   withStaleDraft((*cell).rollBack),
 	},
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image/jpeg"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -69,7 +70,7 @@ func TestProductThatCanStopNoPartGoesLiveOnlyWithAnOverride(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "cover.zip")
 	l.MustAssay("products", "export", "cover", "--out", file)
-	imported := draftIn(l.MustAssay("products", "import", file))
+	imported := regexp.MustCompile(`[0-9a-f]{12}`).FindString(l.MustAssay("products", "import", file))
 	testutil.WantText(t, l.refusal(t, "recipes", "release", imported), "can stop no part")
 
 	l.send("first", goodCovers(1)[0])
