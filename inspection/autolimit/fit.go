@@ -367,7 +367,7 @@ func (f *fitting) choose(ctx context.Context, k int, c Check) (choice Choice, fo
 			hasWinner = o.UnmeasuredGood == 0 && o.StoppedGood <= mayStop && consider(t, changes) || hasWinner
 		}
 	}
-	if hasWinner && ctx.Err() == nil {
+	if hasWinner {
 		fitCutoffs()
 	}
 	return choice, choice.Patch != nil

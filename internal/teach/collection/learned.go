@@ -97,7 +97,7 @@ func (im *image) setSource(learned map[string][]learnedCrop) {
 	}
 	isHeldOut := map[string]bool{} // by tool
 	for _, crop := range crops {
-		hasResult := (crop.answer != "" || crop.class == 0 && crop.heldOut.Score > 0) && im.findObject(&crop)
+		hasResult := (crop.answer != "" || crop.heldOut.Score > 0) && im.findObject(&crop)
 		isHeldOut[crop.heldOut.Tool] = isHeldOut[crop.heldOut.Tool] || hasResult
 		if hasResult && crop.answer != "" {
 			crop.heldOut.Class = crop.answer
