@@ -49,7 +49,7 @@ export const objections: typeof en = {
   GATE_OTHER_BACKGROUND: (p) =>
     `模型 ${p.model} 的版本 ${p.version} 示教时的状态是“${backgrounds[p.taught]}”，现在却会看到不同的背景，良品将被拦下。请重新示教，或回滚到使用该模型的产品版本。`,
   GATE_OTHER_CROP: (p) =>
-    `模型 ${p.model} 的版本 ${p.version} 学习的是 ${p.taught} 的裁剪图，现在却会得到 ${p.given} 的裁剪图，良品将被拦下。请重新示教，或恢复检查框原来的大小。`,
+    `模型 ${p.model} 的版本 ${p.version} 学习的是 ${p.taught} 的裁剪图，现在却会得到 ${p.given} 的裁剪图，良品将被拦下。请重新示教，或恢复方框原来的大小。`,
   GATE_OTHER_MARGIN: (p) =>
     `模型 ${p.model} 的版本 ${p.version} 示教时每个物体周围的边距更窄，良品将被拦下。请重新示教，或恢复原来的边距。`,
   GATE_OTHER_LOCATING: (p) =>

@@ -137,7 +137,7 @@ export const warnings: typeof en = {
   OBJECT_SIZE_UNCHECKED: (p) =>
     `产品 ${p.recipe} 不检查物体的尺寸，更大的工件或两个相互接触的工件可能被放行。请重新示教，示教会测量合格物体。`,
   REGION_PARTLY_SEEN: (p) =>
-    `模型 ${p.model} 只能看到检查框 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制检查框，或改用不裁剪的模型版本。`,
+    `模型 ${p.model} 只能看到方框 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷无法检出。请按模型输入的形状绘制方框，或改用不裁剪的模型版本。`,
   MODEL_SKIPS_PIXELS: (p) =>
     `图像为适应模型 ${p.model} 被大幅缩小，细小缺陷可能漏检。请分块检测，或改用带抗锯齿缩放的模型版本。`,
   MODEL_CONTRADICTED: (p) =>
