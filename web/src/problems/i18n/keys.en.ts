@@ -93,6 +93,8 @@ export const keys = byValue({
   expect: 'expected',
   present_at: 'counted from score',
   doubtful_at: 'doubtful from score',
+  detector: 'use of the detector',
+  median_brightness: 'brightness of the colour',
   min: 'minimum',
   max: 'maximum',
   bit: 'bit for the PLC',

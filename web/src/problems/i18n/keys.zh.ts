@@ -92,6 +92,8 @@ export const keys: typeof en = {
   expect: '期望值',
   present_at: '计数得分',
   doubtful_at: '存疑得分',
+  detector: '检测器的用途',
+  median_brightness: '颜色的亮度',
   min: '下限',
   max: '上限',
   bit: 'PLC 位',
