@@ -16,7 +16,7 @@ func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warning
 			continue
 		}
 		if g.Each != nil {
-			if len(g.Each.Ranges) == 0 && len(m.TrainingImages()) > 0 {
+			if len(g.Each.Ranges) == 0 && len(m.Manifest.Training.Images) > 0 {
 				const format = "recipe %s does not check the size of the objects in region %s, so a larger part, or two " +
 					"parts that touch, can pass: teach model %s again, which measures the good objects"
 				p := inspection.Problemf("OBJECT_SIZE_UNCHECKED", format, r.Name, g.Name, m.Ref.Name)
