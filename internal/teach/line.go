@@ -81,6 +81,17 @@ func (s *Service) sampleLine(ctx context.Context, p product, r *inspection.Recip
 	return parts, nil
 }
 
+// callsIn reports whether an auxiliary check has called a defect in a region, and whether the region's model has.
+func callsIn(j *inspection.Judgement, region string) (auxiliary, byModel bool) {
+	for _, d := range j.Called() {
+		if d.Region == region {
+			auxiliary = auxiliary || j.IsAuxiliary(d)
+			byModel = byModel || !j.IsAuxiliary(d)
+		}
+	}
+	return auxiliary, byModel
+}
+
 // lineParts groups results by physical part, and gives each part the regions that p's model has in recipe r. It leaves
 // out the parts that may be defective. A serial may belong to a reusable tray, so a second image with the same serial
 // and view is treated as a new part.
@@ -120,16 +131,11 @@ func (s *Service) lineParts(results []inspection.Result, p product, r *inspectio
 				good:   region == "" && decided.Truth == inspection.TruthGood,
 				scored: result.Image.State == inspection.ImageKept || result.Image.State == inspection.ImagePending,
 			}
-			if k := slices.IndexFunc(
-				j.Regions,
-				func(g inspection.RegionResult) bool { return g.Name == region },
-			); k >= 0 {
-				byModel := func(d inspection.Defect) bool { return d.Region == region && !j.IsAuxiliary(d) }
-				isAuxiliary := func(d inspection.Defect) bool { return d.Region == region && j.IsAuxiliary(d) }
-				stopped := slices.ContainsFunc(j.Called(), isAuxiliary)
+			isNamed := func(g inspection.RegionResult) bool { return g.Name == region }
+			if k := slices.IndexFunc(j.Regions, isNamed); k >= 0 {
+				stopped, byModel := callsIn(&j, region)
 				part.stopped = part.stopped || stopped
-				own.called = j.Regions[k].Verdict != inspection.Pass &&
-					(!stopped || slices.ContainsFunc(j.Called(), byModel))
+				own.called = j.Regions[k].Verdict != inspection.Pass && (!stopped || byModel)
 				own.objects = len(j.Regions[k].Objects)
 				own.good = decided.IsGoodFor(j.Regions[k].Tool)
 			}

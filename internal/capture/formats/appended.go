@@ -50,7 +50,7 @@ func containsImage(rest []byte, declared []int) bool {
 	falseStarts := 0
 	for at := 0; at < len(rest) && falseStarts < maxFalseStarts; at++ {
 		switch from := rest[at:]; {
-		case from[0] != 0xFF && from[0] != 0x89 && from[0] != 'B' && from[0] != 'I' && from[0] != 'M':
+		case !mayStartImage(from[0]):
 		case bytes.HasPrefix(from, []byte(pngMagic)), bmpLength(from) > 0:
 			return true
 		case bytes.HasPrefix(from, []byte(jpegMagic)):
@@ -75,6 +75,9 @@ func containsImage(rest []byte, declared []int) bool {
 	}
 	return falseStarts == maxFalseStarts
 }
+
+// mayStartImage reports whether b is the first byte of a JPEG, PNG, BMP or TIFF file.
+func mayStartImage(b byte) bool { return b == 0xFF || b == 0x89 || b == 'B' || b == 'I' || b == 'M' }
 
 // These results of scanJPEG stand for a length that is unknown.
 const (
