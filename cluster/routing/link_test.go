@@ -163,14 +163,9 @@ func TestFrameGetsOneSecondTry(t *testing.T) {
 				if node == "b" || node == "c" {
 					node = "peer"
 				}
-				if sent := len(
-					peers[0].formats,
-				) + len(
-					peers[1].formats,
-				) + len(
-					peers[2].formats,
-				); node != c.want ||
-					sent != c.sent {
+				synctest.Wait()
+				sent := len(peers[0].formats) + len(peers[1].formats) + len(peers[2].formats)
+				if node != c.want || sent != c.sent {
 					t.Errorf("got %q after %d calls, want %q after %d", node, sent, c.want, c.sent)
 				}
 			})
@@ -207,6 +202,7 @@ func TestFrameTravelsInTheFormThatIsJudgedSooner(t *testing.T) {
 				defer f.shutdown(t)
 				pc.reducedBytes = 0
 				f.stream(2, time.Second, 500*ms) // The router measures the link, and the server's time to decode.
+				synctest.Wait()
 				pc.reducedBytes = reducingPC().reducedBytes
 				server.formats = nil
 				c.change(pc, server)
@@ -214,6 +210,7 @@ func TestFrameTravelsInTheFormThatIsJudgedSooner(t *testing.T) {
 					t.Errorf("got %q, and the server got %v; want %q and %v", node, server.formats, c.node, c.want)
 				}
 				time.Sleep(time.Second) // A link test may be running.
+				synctest.Wait()
 				if p := f.peers["server"]; len(p.backlog.pending) > 0 || p.link.unanswered != 0 ||
 					len(f.reducing.pending) > 0 {
 					t.Errorf("the frame is still counted: %+v, %+v, %+v", p.backlog, p.link, f.reducing)

@@ -10,6 +10,7 @@ import (
 	reflectiongrpc "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -37,10 +38,15 @@ func TestNodeStatus(t *testing.T) {
 		},
 	}
 	ts.dial(t, "cam")
-	st, err := assayv1.NewNodeServiceClient(ts.conn).GetStatus(testContext(t), &assayv1.GetStatusRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	var st *assayv1.GetStatusResponse
+	poll.UntilTrue(t, "the stream is counted, which happens just after its Welcome", func() bool {
+		var err error
+		if st, err = assayv1.NewNodeServiceClient(ts.conn).
+			GetStatus(testContext(t), &assayv1.GetStatusRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		return st.GetStreams() > 0
+	})
 	s := st.Storage
 	if st.Node != "node-1" || st.Version != "v1" || st.Ready || st.Reasons[0] != "recipe cold" ||
 		st.Warnings[0] != "cuda fell back" || st.Streams != 1 || st.InFlight != 0 || st.DeadlineMisses != 4 ||
