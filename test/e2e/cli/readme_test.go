@@ -138,7 +138,7 @@ func TestGuideSendsImagesWithCurlGrpcurlAndNodeJS(t *testing.T) {
 	out := typeCommands(t, string(testutil.ReadFile(t, testutil.RepoPath("docs/how-to/send-images.md"))))
 	for pattern, want := range map[string]int{
 		`"verdict": "VERDICT_REVIEW",\s+"reason": "DEFECT"`: 2, // from curl and grpcurl
-		`"allowed": false,\s+"refusal": "VERDICT"`:          1,
+		`"allowed": false,\s+"refusal": "VERDICT"`:          2, // from the call, and from the later question
 		// The stream has ten frames, so it would stall if the answers did not return its eight credits.
 		`(?m)^covers/more-good/\S+ VERDICT_(PASS|REVIEW)$`: 6,
 		`(?m)^covers/defective/\S+ VERDICT_REVIEW$`:        4,
