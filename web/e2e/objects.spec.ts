@@ -155,6 +155,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     await expect(verdictsOfObjects(page)).toHaveText(['#3 Anomaly', '#1 Pass', '#2 Pass'])
     await expect(marks(page, 'judged')).toHaveCount(3)
     await auditEditor(review, 'objects-check')
+    await panel(page).getByText('Advanced settings', { exact: true }).click()
     await panel(page).getByText('Size of a good object', { exact: true }).click()
     await expect(page.getByLabel('Area, px²: To')).toHaveValue(/^\d+$/)
     await review.screenshot('objects-ranges')

@@ -122,7 +122,6 @@ export function ObjectSettings({ region }: { region: Shape }) {
         />
         {text.nonePasses}
       </label>
-      <ObjectRanges region={region} />
     </>
   )
 }
@@ -142,6 +141,7 @@ export function CropSettings({ region }: { region: Shape }) {
         )}
       </div>
       <FlagSetting label={text.upright} path={at('upright')} />
+      <ObjectRanges region={region} />
     </>
   )
 }
