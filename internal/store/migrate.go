@@ -23,11 +23,11 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 5
+	sharedSchemaVersion = 6
 	// previousRelease is the oldest version of Assay whose data this program opens, and previousSchemaVersion is the
 	// version of its schema.
-	previousRelease       = "0.4.0"
-	previousSchemaVersion = 4
+	previousRelease       = "0.5.0"
+	previousSchemaVersion = 5
 	// leaseGrace is how long a node still counts as running after its lease has expired. A busy node renews late.
 	leaseGrace = 5 * time.Second
 	// migrationRetry is the pause before a migration that had to wait is tried again.

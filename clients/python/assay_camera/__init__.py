@@ -15,4 +15,4 @@ from ._client import Camera, NotConnected, UnknownRecipe, connect
 from ._verdict import Defect, Verdict
 
 __all__ = ["Camera", "Defect", "NotConnected", "UnknownRecipe", "Verdict", "connect"]
-__version__ = "0.5.0"
+__version__ = "0.6.0"

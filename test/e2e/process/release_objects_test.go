@@ -6,7 +6,6 @@ import (
 	"image/color"
 	"image/draw"
 	"net/http"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
@@ -32,11 +31,8 @@ func (f fixture) setUpObjects() {
 }
 
 // judgeObjects inspects a belt with two good parts, and a belt on which the second part is bad. The serials start with
-// prefix. The fixture of 0.4.0 has no such product, because that version could not check each object.
+// prefix.
 func (f fixture) judgeObjects(prefix string) {
-	if !strings.Contains(f.MustAssay("recipes"), "loose") {
-		return
-	}
 	const goodPart = 110
 	cam := f.camera("loose")
 	for _, second := range []struct {

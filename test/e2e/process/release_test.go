@@ -67,7 +67,6 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.Start().WaitReady()
 				f.checkAnswers()
 				f.checkProduction()
-				f.convertGauge()
 				f.judgeToolSamples("UPGRADED-")
 				f.judgeBottles("UPGRADED-")
 				f.judgeObjects("UPGRADED-")
@@ -83,9 +82,6 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 			f.checkAnswers()
 			status, _, _ := f.Assay("status")
 			testutil.WantText(t, status, "light at line-1/final/top", "may have been moved or calibrated")
-			if f.hasOutdatedGauge() {
-				f.convertedDraft("washer")
-			}
 		})
 	}
 }
@@ -187,7 +183,7 @@ func (f fixture) checkAnswers() {
 	var recorded []exchange
 	testutil.NoError(f.t, json.Unmarshal(testutil.ReadFile(f.t, f.path("answers.json")), &recorded))
 	for _, want := range recorded {
-		got := f.askSuccessor(want)
+		got := f.ask(want)
 		if got.Status != want.Status {
 			f.t.Errorf("%s: got %d %v, and the release gave %d", want.Path, got.Status, got.Answer, want.Status)
 			continue
@@ -197,23 +193,6 @@ func (f fixture) checkAnswers() {
 		}
 	}
 	f.MustAssay("audit", "verify", "--head", string(testutil.ReadFile(f.t, f.path("audit-head"))))
-}
-
-// askSuccessor repeats a recorded request. The fixture of 0.4.0 asked for the revisions of one recipe, which are now
-// listed only together with those of all other recipes.
-func (f fixture) askSuccessor(e exchange) exchange {
-	if e.Path != "/v1/recipes/plate/revisions" {
-		return f.ask(e)
-	}
-	e.Path = "/v1/recipes/revisions"
-	got := f.ask(e)
-	answer, _ := got.Answer.(map[string]any)
-	all, _ := answer["revisions"].([]any)
-	got.Answer = map[string]any{"revisions": slices.DeleteFunc(all, func(revision any) bool {
-		fields, _ := revision.(map[string]any)
-		return fields["name"] != "plate"
-	})}
-	return got
 }
 
 // differences lists the values of want that are missing or different in got. Extra fields in got are ignored.

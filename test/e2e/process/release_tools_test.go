@@ -20,8 +20,7 @@ tools:
 `
 
 // toolSamples lists images whose verdicts must survive an upgrade. The "cover" images test a trained model. The
-// "washer" images test a gauge, and are chosen so that losing the gauge's offset would flip both verdicts. The images
-// are in all fixtures since version 0.2.0.
+// "washer" images test a gauge, and are chosen so that losing the gauge's offset would flip both verdicts.
 var toolSamples = []struct {
 	recipe, file string
 	format       inspection.ImageFormat

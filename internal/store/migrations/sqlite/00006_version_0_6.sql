@@ -1,0 +1,2 @@
+-- +goose Up
+-- No table changes. The new schema version keeps Assay 0.5.0 from opening recipes and models that it cannot read.
