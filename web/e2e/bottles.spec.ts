@@ -41,9 +41,10 @@ test('bottles get their limits from ten good ones, and their faults have names',
   const bad = faults.map((it) => filesIn(photos, it))
   const name = async (check: string, names: Record<string, string>) => {
     await expectVerdict(page, 'PASS')
-    await page.getByLabel('Call this check').fill(check)
+    await page.getByText('Advanced settings').click()
+    await page.getByLabel('Name of the check').fill(check)
     for (const [fault, label] of Object.entries(names)) {
-      await page.getByLabel(`If ${fault}`, { exact: true }).fill(label)
+      await page.getByLabel(`Name if ${fault}`, { exact: true }).fill(label)
     }
   }
   const job = await Journey.start(page, node.url)

@@ -58,24 +58,18 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
     await expect.poll(() => numberIn('Nominal')).toBe(140)
   })
 
-  await test.step('the question about the faults covers no handle', async () => {
-    await expect(page.getByLabel('Call this check')).toBeVisible()
-    for (const handle of await canvas(page).locator('.handle').all()) {
-      await handle.click({ trial: true, timeout: 10_000 })
-    }
-  })
-
   await test.step('the search and its profile are shown', async () => {
     await expectVerdict(page, 'PASS')
     await expect(marks(page, 'scans')).toBeVisible()
-    await expect(panel(page).locator('path[data-curve]')).toHaveCount(4)
-    await expect(page.getByText('It does not look for burrs or chips.')).toBeVisible()
+    await expect(page.getByText('does not look for burrs or chips.')).toBeVisible()
     await review.drag(await at(214, 120), await at(205, 120))
     await page.getByLabel('What to measure').selectOption('centre_x')
     await expect.poll(() => numberIn('Nominal')).toBe(160)
-    await expect(field(page, 'Inner ring')).toHaveValue('0.5')
     await expectVerdict(page, 'PASS')
     await auditEditor(review, 'editor-circle')
+    await page.getByText('Advanced settings').click()
+    await expect(panel(page).locator('path[data-curve]')).toHaveCount(4)
+    await expect(field(page, 'Inner ring')).toHaveValue('0.5')
   })
 
   await test.step('a colour is clicked, and counted within a ring', async () => {
@@ -102,7 +96,7 @@ test('a ring finds the liner, and a click picks the seal', async ({ node, page, 
   await expect(bar(page, 'Result of circle')).toContainText('Edge not found')
 
   await test.step('a value can go to the PLC although this image lacks it', async () => {
-    await review.button('Advanced').click()
+    await review.button('General').click()
     await page.getByLabel('PLC value 0').selectOption({ label: 'Centre X (circle)' })
   })
 
@@ -162,9 +156,23 @@ test('bad images move a level from the wrong edge', async ({ node, page, review 
   await page.goto(node.url)
   await beginProduct(page, 'bottle', good[0], /^A level/)
   await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
+  await auditEditor(review, 'editor-second-step')
   await review.drag(await placeOf(page, size, 140, 70), await placeOf(page, size, 180, 170))
   await expectVerdict(page, 'PASS')
   await auditEditor(review, 'editor-level')
+
+  await test.step('a level is offered no setting of a model, a burr or a circle', async () => {
+    await page.getByText('Advanced settings').click()
+    await expect(page.getByLabel('Edge from')).toBeVisible()
+    await review.screenshot('editor-level-advanced')
+    await expect(page.getByLabel(/Least number of edges|Purpose|^Circle|Defect code/)).toHaveCount(
+      0,
+    )
+    await review.button('General').click()
+    await expect(page.getByLabel('Calibration')).toBeVisible()
+    await expect(page.getByLabel(/more defects than|spot-checked/)).toHaveCount(0)
+    await review.button('Checks').click()
+  })
   await label(good, 'good')
   await label([empty], 'bad')
 

@@ -40,7 +40,7 @@ async function teach(review: ReviewPage) {
 }
 
 async function sendClassToPlc(review: ReviewPage) {
-  await review.button('Advanced').click()
+  await review.button('General').click()
   await review.page
     .getByRole('combobox', { name: 'PLC value 0' })
     .selectOption('Class number (kind)')

@@ -159,7 +159,7 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   })
 
   await test.step('the editor teaches from the collection too', async () => {
-    await openTab(page, 'Checks')
+    await openTab(page, 'Editor')
     await review.button('Teach again').click()
     await review.dialog.getByText('Advanced').click()
     await expect(review.dialog.getByLabel('Ignore colour')).toBeChecked()

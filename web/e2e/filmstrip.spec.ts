@@ -76,7 +76,7 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
   })
 
   await test.step('later images join at once, and are still there after a reload', async () => {
-    await openTab(page, 'Checks')
+    await openTab(page, 'Editor')
     writeFileSync(node.path('broken.bmp'), 'BM')
     await tryFiles(page, [...bad, node.path('broken.bmp')])
     await expect(panel(page)).toContainText(/Not added.*: 1\..*broken\.bmp/)
@@ -118,7 +118,7 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await expect(review.dialog).toContainText(/false calls \d of 6/i, long)
     await review.button('Done').click()
     // The gate blocks a version that is slower than its budget, which a busy machine must not cause.
-    await review.button('Advanced').click()
+    await review.button('General').click()
     await page.getByLabel('Budget, ms').fill('60000')
     await saveAndRelease(page, 'Check the surface')
   })

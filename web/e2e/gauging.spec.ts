@@ -6,7 +6,7 @@ import { drawCircles } from './support/circles.ts'
 import { addCheck, bar, expectVerdict, field } from './support/editor.ts'
 import { waitTimeout } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
-import { saveAndRelease } from './support/journey.ts'
+import { chooseCheck, saveAndRelease } from './support/journey.ts'
 import { notJudged } from './support/node.ts'
 
 const recipe = `name: washer
@@ -104,7 +104,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await review.screenshot('gauging-typed-scale')
     await review.button('Use the calibration').click()
     await expect(page.getByText('Files use the calibration of L1/gauge/top')).toBeVisible()
-    await review.button('Discard edits').click()
+    await review.button('Discard').click()
 
     await card(page, 'Filmstrip')
       .getByRole('button', { name: /camera/ })
@@ -267,7 +267,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await review.navigate('products?new=true&line=L3&station=gauge')
     await page.getByRole('textbox', { name: 'Product name' }).fill('disc')
     await review.button('Use the latest image').click()
-    await review.button(/^A dimension/).click()
+    await chooseCheck(page, /^A dimension/)
     await expectVerdict(page, 'PASS')
     await saveAndRelease(page)
     expect(await node.cli(['recipes', 'disc'])).toContain(' origin: L3/gauge/top')

@@ -13,7 +13,7 @@ import { expectNoScrolling, expectVerdict } from './support/editor.ts'
 import { photoDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { startIoModule } from './support/io-module.ts'
-import { beginProduct, openTab } from './support/journey.ts'
+import { beginProduct, chooseCheck, openTab } from './support/journey.ts'
 import { privateAddress } from './support/network.ts'
 import { AssayNode, modelsDir } from './support/node.ts'
 import { Program } from './support/program.ts'
@@ -96,7 +96,7 @@ test.describe('with a taught product', () => {
     await auditConsole(review, 'jobs-filmstrip')
 
     await review.button('Add a check').click()
-    await review.button(/^Presence/).click()
+    await chooseCheck(page, /^Presence/)
     await page.keyboard.press('Enter')
     await expect(review.button(/^presence/)).toContainText('Pass')
     await expect(page.locator('.error:visible')).toHaveCount(0)
@@ -129,7 +129,7 @@ test.describe('with a taught product', () => {
       await link(page, 'Review the draft').click()
       await review.button(/^Release/).click()
       await confirm(review, 'Release')
-      await openTab(page, 'Checks')
+      await openTab(page, 'Editor')
       expect(await scoresOf(page, bad(node)[0])).toEqual(scores)
     })
   })

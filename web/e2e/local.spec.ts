@@ -137,7 +137,7 @@ test('the one-time link makes an admin, who installs the text model', async ({
   await page.reload()
   await review.navigate('products?new')
   writeFileSync(node.path('label.jpg'), await page.evaluate(drawLabel), 'base64')
-  await beginProduct(page, 'label', node.path('label.jpg'), /Must be installed first/)
+  await beginProduct(page, 'label', node.path('label.jpg'), /^Print/)
   await review.button('Install the text model').click()
   await review.button('Log in as admin').click()
   await review.logIn('ada')

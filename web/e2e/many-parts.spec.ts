@@ -44,13 +44,13 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await review.button(`Label as ${as}`).click()
   }
   const { dialog } = review
+  const faultQuestion = page.getByLabel('What does your plant call this fault?')
 
   await test.step('an outlier is left out, and including it shows the escape', async () => {
     await page.goto(node.url)
     await beginProduct(page, 'plate', good[0], /^A dimension/)
     await expectVerdict(page, 'PASS')
-    await page.getByLabel('If too high', { exact: true }).pressSequentially('Plate too wide')
-    await review.screenshot('editor-fault')
+    await expect(faultQuestion).toBeHidden()
     await field(page, 'Edge deviation').fill('5')
     await label(good.slice(0, 4), 'good')
     await review.button('Set limits').click()
@@ -81,10 +81,11 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await expect(page.locator('[data-values=width] .good')).toHaveCount(8)
     await page.locator('[data-values=width] .bad').click()
     await expect(review.button('wide.png: Fail')).toHaveAttribute('aria-current', 'true')
+    await faultQuestion.pressSequentially('Plate too wide')
     await expect(panel(page)).toContainText('Plate too wide')
     await review.screenshot('editor-values')
     // Without an origin, the first camera may use the gauge, as if it had taken these images.
-    await review.button('Advanced').click()
+    await review.button('General').click()
     await page.getByLabel('Budget, ms').fill('60000')
     await review.button('Product as YAML').click()
     const text = page.getByRole('textbox', { name: 'Product as YAML' })
@@ -126,7 +127,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
       })),
     })
     await review.navigate('products/plate')
-    await openTab(page, 'Checks')
+    await openTab(page, 'Editor')
     await expect(review.button(/^cleared/)).toBeVisible()
     await review.button('Set limits').click()
     await expect(dialog).toContainText(
@@ -167,7 +168,9 @@ test('the card for counts locates a blister, and repeats one pocket', async ({
       await placeOf(page, [480, 360], 240, 180),
     )
   await page.goto(node.url)
-  await beginProduct(page, 'blister', await pack('full.png', {}), /^A count/)
+  await page.getByLabel('Product name').fill('blister')
+  await page.getByLabel('Image of a good part').setInputFiles(await pack('full.png', {}))
+  await review.button(/^Is everything there/).click()
   await review.button(/^For a blister/).click()
   await page.getByLabel('How each pocket is checked').selectOption('count')
   await review.screenshot('editor-pack')
@@ -182,13 +185,13 @@ test('the card for counts locates a blister, and repeats one pocket', async ({
   await panel(page).getByRole('button', { name: 'Template' }).click()
   await review.button(/^Parts in a fixed position/).click()
   await review.button('Add a check').click()
-  await review.button(/^A count/).click()
+  await review.button(/^Is everything there/).click()
   await review.button(/^For a blister/).click()
   await review.button('Cancel').click()
   await panel(page).getByRole('button', { name: 'Template' }).click()
   await expect(review.button(/^Parts in a fixed position/)).toHaveAttribute('aria-pressed', 'true')
   await review.button('Add a check').click()
-  await review.button(/^A count/).click()
+  await review.button(/^Is everything there/).click()
   await review.button(/^For a blister/).click()
   await drawPocket()
   await expect(page.locator('[data-cell]')).toHaveCount(4)

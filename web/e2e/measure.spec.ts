@@ -40,7 +40,7 @@ test('sweets are counted in 12 clicks, with no number typed', async ({ node, pag
   writeFileSync(bad, await page.evaluate(paintOut, readFileSync(good, 'base64')), 'base64')
   const job = await Journey.start(page, node.url)
 
-  await beginProduct(page, 'sweets', good, /^A count/)
+  await beginProduct(page, 'sweets', good, /^Count by contrast/)
   await expectVerdict(page, 'PASS')
   await expect(marks(page, 'object')).toHaveCount(14)
   await expect(field(page, 'Fewest objects')).toHaveValue('14')

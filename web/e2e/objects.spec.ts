@@ -100,7 +100,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     await review.button('Find by contrast instead').click()
     await expect(panel(page)).toContainText('The template shows 3 whole objects.')
     await expect(marks(page, 'object')).toHaveCount(3)
-    await expect(review.button('Save'), 'nothing checks the wheels yet').toBeDisabled()
+    await expect(review.button('Create product'), 'nothing checks the wheels yet').toBeDisabled()
     await job.uncounted(() => auditEditor(review, 'objects-question'))
     await review.button(/^Surface defects/).click()
     await review.button('Teach').click()
@@ -149,7 +149,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
   })
 
   await test.step('the editor shows the verdict of each wheel', async () => {
-    await openTab(page, 'Checks')
+    await openTab(page, 'Editor')
     await expectVerdict(page, 'PASS')
     await tryFiles(page, next[1])
     await expect(verdictsOfObjects(page)).toHaveText(['#3 Anomaly', '#1 Pass', '#2 Pass'])

@@ -117,7 +117,7 @@ test('when the user is known last, keys wait for the answer to the claim', async
   const observer = await page.evaluateHandle(() => ({
     keysReady: new Promise((resolve) => {
       new MutationObserver(() => {
-        if (!document.querySelector('[title="Change operator"]')) return
+        if (!document.querySelector('.operator-button b')) return
         resolve(document.querySelector('footer[data-since]') !== null)
       }).observe(document.body, { childList: true, subtree: true })
     }),

@@ -285,7 +285,7 @@ test('after a restart of the node, the images and the event stream come back', a
 
   await inspect(node, 4000, [badImages(node)[0]], { lot: 'B', ...unknownProduct }, notJudged)
   await expect(review.button('1 new')).toBeVisible()
-  await expect(review.connectionButton).toHaveText('Connected')
+  await expect(review.page.locator('.node-status')).toBeHidden()
 })
 
 test('without a good image the part has the whole width, and only engineers see the details', async ({

@@ -5,7 +5,7 @@ import { auditConsole } from './support/audit.ts'
 import { addCheck, bar, canvas, expectNoScrolling, expectVerdict } from './support/editor.ts'
 import { cutOffOptions, field, marks, panel, placeOf, tryFiles } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
-import { openTab, saveAndRelease, saveDraft } from './support/journey.ts'
+import { chooseCheck, openTab, saveAndRelease, saveDraft } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { filesIn } from './support/teaching.ts'
@@ -52,7 +52,7 @@ const onScreen = (page: Page, x: number, y: number) => placeOf(page, size, x, y)
 const unfold = (page: Page) => page.getByText('Advanced settings').click()
 
 async function openYaml(review: ReviewPage) {
-  await review.button('Advanced').click()
+  await review.button('General').click()
   await review.button('Product as YAML').click()
   return review.page.getByRole('textbox', { name: 'Product as YAML' })
 }
@@ -60,7 +60,7 @@ async function openYaml(review: ReviewPage) {
 async function replaceTemplate(review: ReviewPage, file: string) {
   await panel(review.page).getByRole('button', { name: 'Template', exact: true }).click()
   await review.page.getByLabel('Template file').setInputFiles(file)
-  await expect(review.button('Discard edits')).toBeEnabled()
+  await expect(review.button('Discard')).toBeEnabled()
 }
 
 async function open(review: ReviewPage, node: AssayNode, user: string, hash: string) {
@@ -126,7 +126,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
 
     await tryFiles(page, goodCovers(node)[0])
     await expectVerdict(page, 'PASS')
-    await review.button('Advanced').click()
+    await review.button('General').click()
     await page.getByLabel('Highest brightness').fill('255')
     await page.getByLabel('Lowest brightness').fill('250')
     await expectVerdict(page, 'UNDETERMINED')
@@ -179,7 +179,7 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await expectVerdict(page, 'FAIL')
   await expect(bar(page, 'Brightness').getByRole('img')).toHaveAccessibleName('Fail (minimum 250)')
 
-  await review.button('Advanced').click()
+  await review.button('General').click()
   await page.getByLabel('Eject only, without review').check()
   await expect(page.getByText('the gate needs bad images from you')).toBeVisible()
   await expectVerdict(page, 'FAIL')
@@ -253,7 +253,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
   })
 
   await test.step('count', async () => {
-    await add(/^A count/, aroundDisc)
+    await add(/^Count by contrast/, aroundDisc)
     const largest = await field(page, 'Largest object').inputValue()
     const smallest = Number(await field(page, 'Smallest object').inputValue())
     const { x, y } = (await page.locator('[data-limit="smallest_area min"]').boundingBox())!
@@ -267,7 +267,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
   })
 
   await test.step('colour, also beside a failing count', async () => {
-    await add(/^Colour/, [105, 125, 135, 155])
+    await add(/^Shade/, [105, 125, 135, 155])
     await page.getByLabel('Tone curve').selectOption('linear')
     await expectVerdict(page, 'PASS')
     await reject({ colour: 'darkgray' })
@@ -295,7 +295,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
   })
 
   await test.step('values for the PLC', async () => {
-    await review.button('Advanced').click()
+    await review.button('General').click()
     await page.getByLabel('PLC value 0').selectOption('Diameter (dimension)')
     await page.getByLabel('PLC value 1').selectOption('Count (count)')
     await expect(panel(page)).toContainText(/This image: [78][.\d]* mm/)
@@ -330,7 +330,7 @@ test('each kind of check passes the template at once, and shows why a bad part f
 
   await test.step('print', async () => {
     await review.button('Add a check').click()
-    await review.button(/^Print/).click()
+    await chooseCheck(page, /^Print/)
     await review.button('Install the text model').click()
     await review.dialog
       .locator('[type=file]')
@@ -417,7 +417,7 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
     const asked = page.waitForEvent('dialog').then((question) => question.accept())
     await page.reload()
     await asked
-    await expect(review.button('Discard edits')).toBeEnabled()
+    await expect(review.button('Discard')).toBeEnabled()
     appendFileSync(node.path('recipes/lid.yaml'), 'max_defects: 7\n')
     await review.button('Apply my edits to the active version').click()
     await expect(await openYaml(review)).toContainText(
@@ -441,7 +441,7 @@ test('a viewer reads every tab, and is offered nothing that would be refused', a
   await expect(page.getByRole('link', { name: 'New product' })).toHaveCount(0)
   await auditConsole(review, 'product-viewer')
 
-  await review.button('Advanced').click()
+  await review.button('General').click()
   await expect(page.getByLabel('Budget, ms')).toHaveValue('2000')
   await expect(await openYaml(review)).toHaveAttribute('aria-readonly', 'true')
   await openTab(page, 'Images')

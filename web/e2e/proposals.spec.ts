@@ -43,10 +43,10 @@ test('a count asks what a tablet is, and shrinks to the part', async ({ node, pa
     return node.path(name)
   }
   await Journey.start(page, node.url)
-  await beginProduct(page, 'blister', await blister('full.png', {}), /^A count/)
+  await beginProduct(page, 'blister', await blister('full.png', {}), /^Count by contrast/)
   await expectVerdict(page, 'PASS')
   await expect(review.button('Only the inner area')).toHaveAttribute('aria-pressed', 'true')
-  await expect(page.getByText(/does not verify.*image of a bad part/)).toBeVisible()
+  await expect(page.getByText(/does not verify.*Try a bad part/)).toBeVisible()
   await auditEditor(review, 'editor-question')
 
   await tryFiles(page, await blister('empty.png', { last: '#aaaaaa' }))
@@ -84,7 +84,7 @@ function drawStrip(): string {
 test('a count asks before it counts holes', async ({ node, page, review }) => {
   writeFileSync(node.path('strip.png'), await page.evaluate(drawStrip), 'base64')
   await Journey.start(page, node.url)
-  await beginProduct(page, 'strip', node.path('strip.png'), /^A count/)
+  await beginProduct(page, 'strip', node.path('strip.png'), /^Count by contrast/)
   await expect(review.button('The holes')).toHaveAttribute('aria-pressed', 'false')
   await review.screenshot('editor-only-holes')
   await review.button('The holes').click()

@@ -7,7 +7,7 @@ import { auditConsole } from './support/audit.ts'
 import { startAgent, startCamera } from './support/cameras.ts'
 import { dataDir, screenshotDir, waitTimeout } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
-import { beginProduct, Journey, openTab, runFolder } from './support/journey.ts'
+import { beginProduct, chooseCheck, Journey, openTab, runFolder } from './support/journey.ts'
 import { password, type AssayNode } from './support/node.ts'
 import { filesIn, markDefects, submit } from './support/teaching.ts'
 import { playPlcAndMes } from './support/tutorial.ts'
@@ -52,7 +52,6 @@ test.describe('docs/tutorial.md', () => {
 
     await test.step('the page opens on New product', async () => {
       await expect(question(page)).toBeVisible()
-      await expect(page.getByRole('banner')).toContainText('Not set up')
       await expect(page.getByRole('alert')).toHaveText([''])
       await auditConsole(review, 'start-welcome')
     })
@@ -72,7 +71,7 @@ test.describe('docs/tutorial.md', () => {
 
     await test.step('teach', async () => {
       await page.getByLabel('Product name').fill('cover')
-      await review.button(/^Surface/).click()
+      await chooseCheck(page, /^Surface/)
       await expect(page.getByText('1 of 1 chosen')).toBeVisible()
       await review.button(/^Take the next 20/).click()
       await expect(page.getByText('21 of 21 chosen')).toBeVisible()
@@ -207,7 +206,7 @@ test.describe('a node without configuration', () => {
     await expect(page.getByText('a.png is no readable 8-bit image')).toBeVisible()
     const buffer = await (await page.request.get(`${node.url}v1/sample/good/1`)).body()
     await image.setInputFiles({ name: 'cover.jpg', mimeType: 'image/jpeg', buffer })
-    await expect(review.button(/^Surface/)).toBeEnabled()
+    await expect(review.button(/^Is it damaged/)).toBeEnabled()
     await auditConsole(review, 'start-question')
     await review.button('From a camera').click()
     await review.button('Create station').click()
@@ -238,7 +237,7 @@ test.describe('a node without configuration', () => {
     await auditConsole(review, 'products', { quick: true })
     await tile.click()
     const sections = page.getByRole('navigation', { name: 'Sections' }).getByRole('link')
-    await expect(sections).toHaveText(['Checks', 'Images', 'Run', 'Versions'])
+    await expect(sections).toHaveText(['Editor', 'Images', 'Run', 'Versions'])
     await expect(page.locator('.product-header')).toContainText('Active, version 2')
     await openTab(page, 'Versions')
     await review.button('Roll back').click()
@@ -269,7 +268,6 @@ test.describe('a node that requires logins, as the Debian package installs it', 
     await test.step('only the link creates the admin', async () => {
       await review.open(node)
       await expect(review.dialog).toContainText('This node has no account yet.')
-      await expect(page.getByRole('banner')).toContainText('Not set up')
       await review.navigate('start?token=guessed')
       await create()
       await expect(review.dialog).toContainText('the link is not this node')

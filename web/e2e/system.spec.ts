@@ -157,7 +157,7 @@ test('a viewer sees the state, and no control that would be refused', async ({
   await openAs('vera', review, node, '')
   await expect(barOf(page)).toContainText('Results do not reach mes.')
   await expect(review.button('Acknowledge')).toHaveCount(0)
-  await review.connectionButton.click()
+  await page.getByRole('link', { name: 'System', exact: true }).click()
   const shown = {
     Alarms: 'Camera away',
     Deliveries: 'Parts waiting',

@@ -168,7 +168,7 @@ test.describe('without saving', () => {
     await image.scrollIntoViewIfNeeded()
     await expect(image).not.toHaveJSProperty('naturalWidth', 0)
 
-    await review.button('Export').click()
+    await review.chooseInMenu('Export')
     await expect(review.dialog).toBeVisible()
     await auditConsole(review, 'export')
   })
@@ -179,7 +179,7 @@ test.describe('without saving', () => {
     review,
   }) => {
     const download = async (content: string) => {
-      await review.button('Export').click()
+      await review.chooseInMenu('Export')
       await review.dialog.getByLabel('Content').selectOption({ label: content })
       const started = page.waitForEvent('download')
       await review.button('Download').click()
@@ -193,7 +193,7 @@ test.describe('without saving', () => {
     const hasImagesAndLabels = /images\/\w{32}\.jpg.*"bbox".*"name":"short"/s.test(archive)
     expect(hasImagesAndLabels).toBe(true)
 
-    await review.button('Export').click()
+    await review.chooseInMenu('Export')
     await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
     await review.dialog.getByLabel('Until (local time)').fill('2026-01-01T08:00')
     await review.button('Download').click()

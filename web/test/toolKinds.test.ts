@@ -1,14 +1,29 @@
 import { expect, test } from 'vitest'
-import { cardsIn, toolKinds } from '../src/console/products/editor/toolKinds.ts'
+import { texts as editorTexts } from '../src/console/products/editor/i18n/index.ts'
+import { allChecks, outlinesOf, toolKinds } from '../src/console/products/editor/toolKinds.ts'
 
-test.each(toolKinds)('each card of $name has words and a preset', ({ cards, texts, presets }) => {
-  const names = new Set(cards.map(({ name }) => name))
-  expect(new Set(Object.keys(texts.en.cards))).toEqual(names)
-  expect(new Set(presets.map(({ name, card }) => card ?? name))).toEqual(names)
+test.each(toolKinds)('each check of $name has words and a preset', ({ checks, texts, presets }) => {
+  const names = new Set(checks.map(({ name }) => name))
+  expect(new Set(Object.keys(texts.en.checks))).toEqual(names)
+  expect(new Set(presets.map(({ name, check }) => check ?? name))).toEqual(names)
 })
 
-test('no two cards have one name, and the most common check comes first', () => {
-  const names = cardsIn('en').map(({ name }) => name)
+test('no two checks have one name, and the most common check comes first', () => {
+  const names = allChecks.map(({ name }) => name)
   expect(names).toEqual([...new Set(names)])
   expect(names[0]).toBe('surface')
+})
+
+test('at most ten cards offer all checks but the second way to find parts', () => {
+  const cards = Object.keys(editorTexts.en.cards)
+  expect(cards.length).toBeLessThanOrEqual(10)
+  expect([...new Set(allChecks.flatMap(({ card }) => card ?? []))]).toEqual(cards)
+  expect(allChecks.filter(({ card }) => !card).map(({ name }) => name)).toEqual(['contrast'])
+})
+
+test('a circle is offered for a diameter, but not for a level or a code', () => {
+  expect(outlinesOf({ gauge: { measure: 'diameter' } })).toContain('circle')
+  expect(outlinesOf({ gauge: { measure: 'position' } })).toEqual(['polygon'])
+  expect(outlinesOf({ code: {} })).toEqual([])
+  expect(outlinesOf(undefined)).toEqual(['circle', 'polygon'])
 })

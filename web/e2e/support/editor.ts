@@ -2,6 +2,7 @@
 import { expect, type Page } from '@playwright/test'
 import { audit } from './audit.ts'
 import { screenshotDir } from './environment.ts'
+import { chooseCheck } from './journey.ts'
 import type { ReviewPage } from './review-page.ts'
 
 export const canvas = (page: Page) => page.getByRole('application', { name: /what was found$/ })
@@ -34,11 +35,11 @@ export async function placeOf(
   }
 }
 
-/** Chooses a card, and drags a box if one is given. */
-export async function addCheck(review: ReviewPage, card: RegExp, size: number[], box?: number[]) {
+/** Chooses a check, and drags a box if one is given. */
+export async function addCheck(review: ReviewPage, check: RegExp, size: number[], box?: number[]) {
   const { page } = review
   await review.button('Add a check').click()
-  await review.button(card).click()
+  await chooseCheck(page, check)
   if (box) {
     await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
     const [left, top, right, bottom] = box

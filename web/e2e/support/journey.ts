@@ -159,11 +159,31 @@ export class Journey {
 const button = (page: Page, name: string | RegExp) =>
   page.getByRole('button', { name, exact: true })
 
-/** Fills in New product, and chooses a card. */
-export async function beginProduct(page: Page, name: string, image: string, card: RegExp) {
+/** The checks of each card. */
+const cards = {
+  'Is it damaged?': ['Surface defects', 'Known defects', 'Your own model'],
+  'Which kind is it?': ['Which kind is it?'],
+  'Is the level or size right?': ['A level', 'A side edge', 'A circle', 'A dimension'],
+  'Is everything there?': ['Count by contrast', 'Count by example', 'Presence'],
+  'Is the colour right?': ['Area of a colour', 'Shade of a colour'],
+  'Is the code or print right?': ['A code', 'Print'],
+  'Is each part good?': ['Several parts in one image'],
+}
+
+/** Presses the card that offers a check, and then the check, unless the card has chosen it already. */
+export async function chooseCheck(page: Page, check: RegExp): Promise<void> {
+  const [card, checks] = Object.entries(cards).find(([, all]) => all.some((it) => check.test(it)))!
+  await page.locator('.check-cards').getByRole('button', { name: card }).click()
+  if (checks.length === 1) return
+  const choice = page.locator('.check-choices').getByRole('button', { name: check })
+  if ((await choice.getAttribute('aria-pressed')) === 'false') await choice.click()
+}
+
+/** Fills in New product, and chooses a check. */
+export async function beginProduct(page: Page, name: string, image: string, check: RegExp) {
   await page.getByRole('textbox', { name: 'Product name' }).fill(name)
   await page.getByLabel('Image of a good part', { exact: true }).setInputFiles(image)
-  await button(page, card).click()
+  await chooseCheck(page, check)
 }
 
 async function save(page: Page, action: RegExp, reason?: string): Promise<void> {
@@ -175,8 +195,12 @@ async function save(page: Page, action: RegExp, reason?: string): Promise<void> 
 }
 
 /** A new product needs no reason, and goes on to its tab Run. */
-export const saveAndRelease = (page: Page, reason?: string) =>
-  save(page, /Create product|Save and release/, reason)
+export async function saveAndRelease(page: Page, reason?: string): Promise<void> {
+  const last = page.locator('.panel-foot > .button-primary')
+  if ((await last.textContent()) === 'Save') return save(page, /Save and release/, reason)
+  await button(page, 'Create product').click()
+  await expect(page).toHaveURL(/\/run\b/)
+}
 
 /** Goes on to the draft under Versions. */
 export const saveDraft = (page: Page, reason: string) => save(page, /Save as draft/, reason)

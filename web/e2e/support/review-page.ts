@@ -14,7 +14,7 @@ const keyHoldBack = 200
 function isDecidable(viewingTime: number): boolean {
   const clockSkew = 20 // between performance.now and the timestamp of a key event
   const { image, since } = document.querySelector('footer')?.dataset ?? {}
-  const user = document.querySelector('[title="Change operator"], [title="更换复判员"]')
+  const user = document.querySelector('.operator-button b')
   const viewed = performance.now() > Number(since) + viewingTime + clockSkew
   return user !== null && image !== 'loading' && viewed
 }
@@ -38,7 +38,6 @@ export class ReviewPage {
   readonly details: Locator
   readonly footer: Locator
   readonly userButton: Locator
-  readonly connectionButton: Locator
   readonly dialog: Locator
 
   constructor(readonly page: Page) {
@@ -50,8 +49,7 @@ export class ReviewPage {
     this.imagePane = page.getByRole('figure').first()
     this.details = page.getByRole('complementary')
     this.footer = page.getByRole('contentinfo')
-    this.userButton = page.getByTitle('Change operator')
-    this.connectionButton = page.getByTitle('Nodes', { exact: true })
+    this.userButton = page.locator('.operator-button:has(b)')
     this.dialog = page.getByRole('dialog')
   }
 
@@ -140,7 +138,12 @@ export class ReviewPage {
     await this.page.mouse.up()
   }
 
-  /** Presses a button of the header. It also works behind a modal dialog. */
+  async chooseInMenu(name: string): Promise<void> {
+    await this.userButton.click()
+    await this.page.getByRole('banner').getByRole('button', { name, exact: true }).click()
+  }
+
+  /** Presses a button of the header's closed menu. It also works behind a modal dialog. */
   private async pressInHeader(name: RegExp): Promise<void> {
     await this.page
       .locator('header')

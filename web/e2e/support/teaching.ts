@@ -79,7 +79,7 @@ export async function markDefects(review: ReviewPage): Promise<number> {
 export const teachingHash = (name: string) => `products?new&name=${name}&check=surface`
 
 export async function chooseGrade({ page }: ReviewPage, grade: string): Promise<void> {
-  await page.locator('.teach').getByText('Advanced', { exact: true }).click()
+  await page.locator('.teach').getByText('Advanced settings', { exact: true }).click()
   await page.getByLabel('Model grade').selectOption(grade)
 }
 

@@ -1,4 +1,5 @@
-import { Moon, Sun } from 'lucide-react'
+import { Menu } from 'lucide-react'
+import { useId } from 'react'
 import { displayName } from '../auth/api.ts'
 import { isFiltered, paramsOf } from '../state/lists.ts'
 import type { Snapshot } from '../state/state.ts'
@@ -22,7 +23,14 @@ export function TopBar(props: Props) {
   const { settings, hasConsole, activeTab, views, actions } = props
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
-  const status = nodeStatus(snapshot)
+  const trouble = troubleOf(snapshot)
+  const menuID = useId()
+  const entries = [
+    ...actions.map((it) => ({ title: it.title(t), run: () => props.onAction(it) })),
+    { title: t.language, run: settings.toggleLanguage },
+    { title: t.theme, run: settings.toggleTheme },
+    ...(operator ? [{ title: t.changeOperator, run: props.onOperatorClick }] : []),
+  ]
   const reviewLink = scope.list === 'results' ? '#' : href(scope.list, paramsOf(scope))
   return (
     <header className="top-bar">
@@ -54,50 +62,38 @@ export function TopBar(props: Props) {
         </nav>
       )}
       <span className="grow" />
-      <a key={t[status]} className={`node-status ${status}`} title={t.nodes} href="#system/nodes">
-        <i />
-        {t[status]}
-      </a>
-      {actions.map((action) => (
-        <button
-          key={action.name}
-          className="tool-button"
-          aria-label={action.title(t)}
-          title={action.title(t)}
-          onClick={() => props.onAction(action)}
-        >
-          <action.Icon size={17} />
-        </button>
-      ))}
-      <button className="tool-button" onClick={settings.toggleLanguage}>
-        {t.language}
-      </button>
-      <button
-        className="tool-button"
-        aria-label={t.theme}
-        title={t.theme}
-        onClick={settings.toggleTheme}
-      >
-        {settings.theme === 'dark' ? <Sun size={17} /> : <Moon size={17} />}
-      </button>
-      {operator && (
-        <button
-          className="operator-button"
-          title={t.changeOperator}
-          onClick={props.onOperatorClick}
-        >
-          <b aria-hidden="true">{initials(displayName(operator))}</b>
-          <span>{displayName(operator)}</span>
-        </button>
+      {trouble && (
+        <a className={`node-status ${trouble}`} href="#system/nodes">
+          <i />
+          {t[trouble]}
+        </a>
       )}
+      <button className="operator-button" title={t.menu} popoverTarget={menuID}>
+        {operator && <b aria-hidden="true">{initials(displayName(operator))}</b>}
+        {operator && <span>{displayName(operator)}</span>}
+        <Menu size={17} />
+      </button>
+      <div id={menuID} className="top-menu" popover="auto">
+        {entries.map(({ title, run }) => (
+          <button
+            key={title}
+            className="tool-button"
+            popoverTarget={menuID}
+            popoverTargetAction="hide"
+            onClick={run}
+          >
+            {title}
+          </button>
+        ))}
+      </div>
     </header>
   )
 }
 
-function nodeStatus({ unreachableSince, readiness }: Snapshot) {
+/** A node without a product is not ready either, but that is no fault. */
+function troubleOf({ unreachableSince, readiness }: Snapshot) {
   if (unreachableSince) return 'unreachable'
-  if (readiness?.fresh) return 'notSetUp'
-  return readiness && !readiness.ready ? 'notReady' : 'live'
+  return readiness && !readiness.ready && !readiness.fresh ? 'notReady' : undefined
 }
 
 /** Two letters of a Latin name, or the first character of a Chinese one. */

@@ -1,5 +1,4 @@
 // The views and dialogs that the top bar offers beside the review lists. Each has a folder of its own.
-import { Download } from 'lucide-react'
 import type { ComponentType } from 'react'
 import type { Identity } from '../wire.gen.ts'
 import { ExportDialog } from '../export/ExportDialog.tsx'
@@ -21,11 +20,10 @@ export interface View {
   Component: ComponentType<ViewProps>
 }
 
-/** A button that opens a dialog. */
+/** An entry of the top bar's menu, which opens a dialog. */
 export interface Action {
   name: string
   title(t: Texts): string
-  Icon: ComponentType<{ size?: number }>
   Component: ComponentType<ViewProps & { onClose(): void }>
 }
 
@@ -38,5 +36,5 @@ export const consoleViews = ['products', 'stations', 'system'] as const
 export type ConsoleView = (typeof consoleViews)[number]
 
 export const actions: Action[] = [
-  { name: 'export', title: (t) => t.export.title, Icon: Download, Component: ExportDialog },
+  { name: 'export', title: (t) => t.export.title, Component: ExportDialog },
 ]

@@ -196,11 +196,9 @@ export const en = (part: string) => ({
   minutes: (n: number) => `${n} min`,
   hours: (n: number) => `${n} h`,
   days: (n: number) => `${n} d`,
-  nodes: 'Nodes',
-  live: 'Connected',
+  menu: 'Menu',
   unreachable: 'No answer',
   notReady: 'Not judging',
-  notSetUp: 'Not set up',
   theme: 'Dark or light theme',
   language: '中文',
   takeover: {

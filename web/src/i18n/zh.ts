@@ -188,11 +188,9 @@ export const zh = (part: string): Texts => ({
   minutes: (n) => `${n} 分钟`,
   hours: (n) => `${n} 小时`,
   days: (n) => `${n} 天`,
-  nodes: '节点',
-  live: '已连接',
+  menu: '菜单',
   unreachable: '无响应',
   notReady: '未在判定',
-  notSetUp: '尚未设置',
   theme: '切换深色或浅色主题',
   language: 'English',
   takeover: {

@@ -7,7 +7,7 @@ export type Fault = 'too_low' | 'too_high' | 'not_found'
 
 type Checks = Pick<Recipe, 'tools' | 'regions'>
 
-function faultOf(tool: Tool, kind: string): Fault | undefined {
+export function faultOf(tool: Tool, kind: string): Fault | undefined {
   const { class: name, value = '' } = parseKind(kind)
   if (name === 'edge_not_found' && tool.kind === 'gauge') return 'not_found'
   if (name === 'code_unread' && tool.kind === 'code') return 'not_found'

@@ -87,6 +87,14 @@ export function ProductPage(props: Props) {
   const isStored = Boolean(active) || recipe.revisions.length + recipe.drafts.length > 0
   const takesImages = Boolean(active) || openDrafts.length > 0
   const offered = { checks: true, images: isStored, run: active, versions: isStored }
+  const tabs = sectionNames
+    .filter((it) => offered[it] || it === section)
+    .map((it) => ({
+      href: link(it),
+      title: text.sections[it],
+      current: it === section,
+      detail: it === 'versions' && openDrafts.length > 0 && openDrafts.length,
+    }))
   const isTaught = taught?.value?.products.some((it) => it.recipes.includes(name))
   const notes = (
     <>
@@ -114,17 +122,7 @@ export function ProductPage(props: Props) {
             <ProductQuality recipe={active} isTaught={isTaught} tested={tested} withLimits />
           )}
         </div>
-        <Tabs
-          label={text.sectionsLabel}
-          links={sectionNames
-            .filter((it) => offered[it] || it === section)
-            .map((it) => ({
-              href: link(it),
-              title: text.sections[it],
-              current: it === section,
-              detail: it === 'versions' && openDrafts.length > 0 && openDrafts.length,
-            }))}
-        />
+        {tabs.length > 1 && <Tabs label={text.sectionsLabel} links={tabs} />}
       </div>
       {opened.checks && (
         <Activity mode={mode('checks')}>

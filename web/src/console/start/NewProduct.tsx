@@ -4,8 +4,10 @@ import { href, navigate, type Params } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import { ImportProduct } from '../products/Archive.tsx'
 import type { Beginning } from '../products/ChecksTab.tsx'
-import { CheckCards, type CheckKind } from '../products/editor/CheckCards.tsx'
+import { CheckCards, CheckChoices, type CheckKind } from '../products/editor/CheckCards.tsx'
 import { firstEdit } from '../products/editor/firstEdit.ts'
+import { texts as editorTexts } from '../products/editor/i18n/index.ts'
+import { checksOf } from '../products/editor/toolKinds.ts'
 import { FromModel } from '../products/FromModel.tsx'
 import type { Template } from '../products/try/api.ts'
 import type { StationName } from '../stations/api.ts'
@@ -41,6 +43,7 @@ interface Props {
 /** Asks for a name, one image, and what to check. Only the user and the URL decide what it shows, never the node. */
 export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: Props) {
   const text = useTexts(texts)
+  const { question } = useTexts(editorTexts)
   const request = useRequest()
   const [name, setName] = useState('')
   const [image, setImage] = useState<Sample & { file: File; optics?: Template['optics'] }>()
@@ -89,6 +92,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
     return (
       <Page className="products" title={text.titleOf(product)} actions={actions}>
         <ErrorText error={request.error} />
+        {first && <CheckChoices checks={checksOf('defects')} chosen={check} onChosen={choose} />}
         {check === 'surface' && (
           <TeachProduct
             key={product}
@@ -118,6 +122,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
 
   const isTaken = taken.includes(name)
   const hasName = validName.test(name) && !isTaken
+  const nameHint = name && !hasName ? text.nameHint : undefined
   const sampleLink = taken.includes(sampleProduct)
     ? linkTo(sampleProduct, 'run')
     : href('products', { new: 'true', check: 'surface', name: sampleProduct })
@@ -130,13 +135,13 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
     </>
   )
   return (
-    <Page className="start" title={text.title} summary={text.summary} actions={actions}>
+    <Page className="start" title={text.title} actions={!image && actions}>
       {notes}
       <UnfinishedTeaching
         onContinue={(it) => navigate('products', step({ check: 'surface', name: it }))}
       />
       <div className="card start-product">
-        <Field label={text.name} hint={isTaken ? text.taken : text.nameHint}>
+        <Field label={text.name} hint={isTaken ? text.taken : nameHint}>
           <input
             value={name}
             maxLength={64}
@@ -167,9 +172,9 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
         />
       )}
       <div className="heading start-question">
-        <h2>{text.question}</h2>
+        <h2>{question}</h2>
         <p className="muted" role="status">
-          {hasName && image ? text.questionHint : text.incomplete}
+          {!(hasName && image) && text.incomplete}
         </p>
       </div>
       <fieldset disabled={!hasName || !image || request.busy}>

@@ -187,7 +187,7 @@ export const warnings = {
   CHALLENGE_PART_WITHOUT_VALUE: (p: Params) =>
     `The challenge part ${p.serial} could fail for dust, and so hide a check that misses its defect. State which value of this part must fail.`,
   EJECTS_WITHOUT_IMAGE_LIMITS: (p: Params) =>
-    `${p.recipe} only ejects and has no image limit for the light, so a failed lamp would eject good parts unnoticed. Set the lowest brightness under Advanced.`,
+    `${p.recipe} only ejects and has no image limit for the light, so a failed lamp would eject good parts unnoticed. Set the lowest brightness on the editor’s tab General.`,
   TOOL_AWAITS_KNOWN_PART: (p: Params) =>
     `A check of ${p.recipe} is not confirmed for one of its cameras. Take an image of a known good part, and confirm it at the station.`,
   BINDING_NOT_SAVED:

@@ -154,7 +154,7 @@ export const warnings: typeof en = {
   CHALLENGE_PART_WITHOUT_VALUE: (p) =>
     `点检件 ${p.serial} 可能因灰尘而不合格，从而掩盖检查项的漏检。请注明它的哪个测量值必须不合格。`,
   EJECTS_WITHOUT_IMAGE_LIMITS: (p) =>
-    `${p.recipe} 仅剔除，且没有针对光照的图像限值，光源故障时良品会被剔除而无人察觉。请在“高级”中设置最低亮度。`,
+    `${p.recipe} 仅剔除，且没有针对光照的图像限值，光源故障时良品会被剔除而无人察觉。请在编辑器的“常规”中设置最低亮度。`,
   TOOL_AWAITS_KNOWN_PART: (p) =>
     `${p.recipe} 的检查项尚未针对某台相机确认。请拍摄一个已知样件，并在工位上确认。`,
   BINDING_NOT_SAVED: '节点尚未保存产品与相机的绑定。请检查数据库。',

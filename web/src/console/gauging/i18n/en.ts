@@ -21,7 +21,7 @@ export const en = {
     voids: 'The products that use this calibration stop passing until a known part confirms them.',
     adds: (name: string) =>
       `This adds the calibration ${name}, and changes no product that is already ` +
-      'measured here. To use it, enter its name under “Advanced” on the product’s page.',
+      'measured here. To use it, enter its name on the tab General of the product’s editor.',
     name: 'Name',
     nameHint: 'Give each height of product its own calibration.',
     steps: [

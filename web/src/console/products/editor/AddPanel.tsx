@@ -1,15 +1,16 @@
+import type { ReactNode } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { Fold } from '../../../ui/Fold.tsx'
 import { InstallAddon } from '../../addons/Addon.tsx'
 import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { Reason } from '../try/TryResult.tsx'
-import { CheckCards } from './CheckCards.tsx'
+import { CheckCards, CheckChoices } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
 import { FirstQuestion } from './Questions.tsx'
 import { boxOutline, isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
-import { cardsIn } from './toolKinds.ts'
+import { checkNamed, checksOf, outlinesOf, toolPresets } from './toolKinds.ts'
 import { texts as countTexts } from './tools/count/i18n/index.ts'
 import { PackChoice, PackOffer } from './tools/count/Pack.tsx'
 import { texts as printTexts } from './tools/text/i18n/index.ts'
@@ -17,10 +18,10 @@ import type { Bench } from './useBench.ts'
 
 /** Asks what a new check is for, and then where it looks. */
 export function AddPanel({ bench }: { bench: Bench }) {
-  const { t, language } = useApp()
+  const { t } = useApp()
   const text = useTexts(texts)
   const { recipe, template } = useEditing()
-  const { adding, added, begin, addByHand } = bench.checks
+  const { adding, begin, offer } = bench.checks
   if (!template.bitmap) return <p>{template.pending ? t.loading : text.needsTemplate}</p>
   // These are the node's two rules for a silhouette. See checkDatum in inspection/recipe.
   const bySilhouette = textAt(recipe, ['reference', 'align']) === 'silhouette'
@@ -37,14 +38,14 @@ export function AddPanel({ bench }: { bench: Bench }) {
     </>
   )
   if (lacksAngle) return locatorLimit
-  if (!bench.draw) {
+  if (!adding && !bench.draw) {
     return (
       <>
         <h2>{text.question}</h2>
         {locatorLimit}
         <CheckCards
-          unavailable={bySilhouette ? { gauge: text.notWithSilhouette } : {}}
-          onChosen={begin}
+          unavailable={bySilhouette ? { size: text.notWithSilhouette } : {}}
+          onChosen={offer}
         />
         {!isLocator(textAt(recipe, ['reference', 'align'])) && (
           <button className="button-secondary" onClick={() => bench.open('template')}>
@@ -59,31 +60,69 @@ export function AddPanel({ bench }: { bench: Bench }) {
       </>
     )
   }
+  const card = adding?.isGrid ? undefined : checkNamed(adding?.kind)?.card
+  const choices = checksOf(card)
+  if (choices.length < 2) return <Placing bench={bench} hasTitle />
+  const choose = (check: string) => {
+    bench.setWantsCircle(false)
+    begin(check)
+  }
+  return (
+    <>
+      <h2>{text.cards[card!].question}</h2>
+      <CheckChoices
+        checks={choices}
+        chosen={adding!.isUndecided ? undefined : adding!.kind}
+        onChosen={choose}
+      />
+      {card === 'count' && <PackOffer bench={bench} />}
+      {bench.draw ? <Placing bench={bench} /> : <Buttons bench={bench} />}
+    </>
+  )
+}
+
+function Buttons({ bench, children }: { bench: Bench; children?: ReactNode }) {
+  const { t } = useApp()
+  return (
+    <div className="button-row">
+      <button className="button-secondary" onClick={() => bench.open('add')}>
+        {t.cancel}
+      </button>
+      {children}
+    </div>
+  )
+}
+
+/** Asks where the chosen check looks, or which area is ignored. */
+function Placing({ bench, hasTitle }: { bench: Bench; hasTitle?: boolean }) {
+  const { language } = useApp()
+  const text = useTexts(texts)
+  const { recipe, template } = useEditing()
+  const { adding, added, addByHand } = bench.checks
   if (bench.checks.lacksTextModel) {
     return (
       <>
-        <h2>{printTexts[language].cards.print.title}</h2>
         <p className="instruction">{printTexts[language].needsModel}</p>
-        <div className="button-row">
-          <button className="button-secondary" onClick={() => bench.open('add')}>
-            {t.cancel}
-          </button>
+        <Buttons bench={bench}>
           <InstallAddon kind="text" />
-        </div>
+        </Buttons>
       </>
     )
   }
-  const card = cardsIn(language).find(({ name }) => name === adding?.kind)
+  const check = checkNamed(adding?.kind)
+  const words = check?.kind.texts[language].checks[check.name]
   const pack = adding?.isPack ? countTexts[language].pack : undefined
-  const where = pack?.where ?? (adding?.isGrid ? text.repeat.firstPlace : card?.where)
+  const where = pack?.where ?? (adding?.isGrid ? text.repeat.firstPlace : words?.where)
+  const whole = [0, 0, template.bitmap!.width, template.bitmap!.height]
+  const tool = toolPresets.find(({ name }) => name === check?.name)?.settings('', whole)
   return (
     <>
-      <h2>{(pack ?? card)?.title ?? text.draw.region}</h2>
+      {hasTitle && <h2>{(pack ?? words)?.title ?? text.draw.region}</h2>}
       <p className="instruction" role="status">
         {added.pending ? text.proposing : (where ?? text.drawHint.region)}
       </p>
       {added.pending && <progress aria-label={text.proposing} />}
-      {!card?.isRound && (
+      {!check?.isRound && outlinesOf(tool).includes('circle') && (
         <label className="check">
           <input
             type="checkbox"
@@ -93,11 +132,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
           {text.drawCircle}
         </label>
       )}
-      {adding?.isPack ? (
-        <PackChoice bench={bench} />
-      ) : (
-        adding?.kind === 'count' && <PackOffer bench={bench} />
-      )}
+      {adding?.isPack && <PackChoice bench={bench} />}
       <FirstQuestion bench={bench} />
       {added.error && (
         <Note tone={adding?.isDrawn ? 'warning' : 'neutral'}>
@@ -105,18 +140,11 @@ export function AddPanel({ bench }: { bench: Bench }) {
           <Reason>{added.error}</Reason>
         </Note>
       )}
-      <div className="button-row">
-        <button className="button-secondary" onClick={() => bench.open('add')}>
-          {t.cancel}
-        </button>
-        {card?.takesWholeImage && !isLocator(textAt(recipe, ['reference', 'align'])) && (
+      <Buttons bench={bench}>
+        {check?.takesWholeImage && !isLocator(textAt(recipe, ['reference', 'align'])) && (
           <button
             className="button-secondary"
-            onClick={() =>
-              bench.checks.place(
-                boxOutline([0, 0, template.bitmap!.width, template.bitmap!.height]),
-              )
-            }
+            onClick={() => bench.checks.place(boxOutline(whole))}
           >
             {text.useWholeImage}
           </button>
@@ -126,7 +154,7 @@ export function AddPanel({ bench }: { bench: Bench }) {
             {text.byHand}
           </button>
         )}
-      </div>
+      </Buttons>
       <Fold title={text.withoutMouse}>
         <p className="muted">{text.keyboardHint}</p>
       </Fold>

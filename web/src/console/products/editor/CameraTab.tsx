@@ -29,6 +29,14 @@ function rounded(number: CameraNumber) {
 
 const labelOf = ({ line, station, name }: Camera) => `${line} / ${station} / ${name}`
 
+/** A product can set only a GenICam camera, so a plant without one has no use for the tab. */
+export function useHasCameraTab() {
+  const { recipe, readOnly } = useEditing()
+  const agents = useResource(readOnly ? undefined : apiURL('/v1/agents')).value?.agents ?? []
+  const cameras = agents.flatMap((agent) => agent.cameras)
+  return recipe.camera_settings !== undefined || cameras.some(({ kind }) => kind === 'genicam')
+}
+
 /** The live image is drawn into stage, which takes the place of the editor's canvas. */
 export function CameraTab({ trial, stage }: { trial: Trial; stage: HTMLElement | null }) {
   const text = useTexts(texts).camera

@@ -1,14 +1,14 @@
-// The answers to "What do you want to check?", each with a small picture.
+// The answers to "What do you want to check?", and the checks among which each answer then lets a person choose.
 import { useApp } from '../../../app/context.ts'
-import { useAddon } from '../../addons/Addon.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
 import './cards.css'
-import { cardsIn } from './toolKinds.ts'
-import { texts as printTexts } from './tools/text/i18n/index.ts'
+import { texts } from './i18n/index.ts'
+import { allChecks, checksOf, type Card, type Check } from './toolKinds.ts'
 
-/** The name of a card. */
+/** The name of a check. */
 export type CheckKind = string
 
-export const CardPicture = ({ picture = {} }: { picture?: Record<string, string | undefined> }) => (
+const Picture = ({ picture = {} }: Pick<Check, 'picture'>) => (
   <svg className="card-picture" viewBox="0 0 96 56" aria-hidden="true">
     {Object.entries(picture).map(([role, path]) => (
       <path key={role} data-role={role} d={path} />
@@ -16,34 +16,55 @@ export const CardPicture = ({ picture = {} }: { picture?: Record<string, string 
   </svg>
 )
 
-export function CheckCards({
-  unavailable = {},
-  onChosen,
-}: {
-  /** Why the cards of a kind of tool cannot be chosen, by the name of that kind. */
-  unavailable?: Record<string, string>
-  onChosen(kind: CheckKind): void
-}) {
-  const { language } = useApp()
-  const { loaded, installed } = useAddon('text')
-  const obstacleTo = (kind: CheckKind) =>
-    kind === 'print' && loaded && !installed ? printTexts[language].notInstalled : undefined
+const firstChecks = allChecks.filter((it) => it === checksOf(it.card)[0])
+
+interface CardsProps {
+  /** Why a card cannot be chosen. */
+  unavailable?: Partial<Record<Card, string>>
+  /** Gets the card's first check. */
+  onChosen(check: CheckKind): void
+}
+
+export function CheckCards({ unavailable = {}, onChosen }: CardsProps) {
+  const { cards } = useTexts(texts)
   return (
     <div className="check-cards">
-      {cardsIn(language)
-        .filter(({ picture }) => picture)
-        .map(({ name, kind, picture, title, example }) => (
+      {firstChecks.map(({ name, card, picture }) => (
+        <button key={card} disabled={card! in unavailable} onClick={() => onChosen(name)}>
+          <Picture picture={picture} />
+          <b>{cards[card!].question}</b>{' '}
+          <span className="muted">{unavailable[card!] ?? cards[card!].example}</span>
+        </button>
+      ))}
+    </div>
+  )
+}
+
+interface ChoicesProps {
+  checks: typeof allChecks
+  chosen?: CheckKind
+  disabled?: boolean
+  onChosen(check: CheckKind): void
+}
+
+export function CheckChoices({ checks, chosen, disabled, onChosen }: ChoicesProps) {
+  const { language } = useApp()
+  return (
+    <div className="check-choices">
+      {checks.map(({ name, kind, picture }) => {
+        const { title, example } = kind.texts[language].checks[name]
+        return (
           <button
             key={name}
-            type="button"
-            disabled={kind in unavailable}
+            aria-pressed={name === chosen}
+            disabled={disabled}
             onClick={() => onChosen(name)}
           >
-            <CardPicture picture={picture} />
-            <b>{title}</b>{' '}
-            <span className="muted">{unavailable[kind] ?? obstacleTo(name) ?? example}</span>
+            <Picture picture={picture} />
+            <b>{title}</b> <span className="muted">{example}</span>
           </button>
-        ))}
+        )
+      })}
     </div>
   )
 }

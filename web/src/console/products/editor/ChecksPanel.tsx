@@ -22,7 +22,7 @@ import { Findings, Reason, refusalOf } from '../try/TryResult.tsx'
 import { resultsOf, useEditing, worstOf } from './context.ts'
 import { More, NameSetting } from './controls.tsx'
 import type { ShownShape } from './Drawing.tsx'
-import { FaultNames } from './faults/FaultNames.tsx'
+import { FaultNames, FaultQuestion } from './faults/FaultNames.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
 import { ImageValues, MissingValues } from './limits/ImageValues.tsx'
@@ -135,9 +135,9 @@ function Check({ bench }: { bench: Bench }) {
     repurpose: (to) => checks.follow(selected!, to, undefined, true),
     follow: (to) => checks.follow(selected!, to),
     picker: bench.picker,
-    addCheck(card) {
+    addCheck(check) {
       bench.open('add')
-      if (template.bitmap) checks.begin(card)
+      if (template.bitmap) checks.begin(check)
     },
   }
   const questions = selected && !readOnly ? checks.questionsOf(selected) : []
@@ -168,6 +168,7 @@ function Check({ bench }: { bench: Bench }) {
           {!isModel && kind?.name !== 'detector' && values!.some(hasLimits) && <MissingValues />}
         </Findings>
       )}
+      {result && !readOnly && <FaultQuestion tool={tool} region={result.name} />}
       {checks.retaken.error && (
         <Note tone="warning">
           <b>{text.noProposal}</b> <Reason>{checks.retaken.error}</Reason>
@@ -183,39 +184,35 @@ function Check({ bench }: { bench: Bench }) {
         {selected?.finder && <ObjectSettings region={selected} />}
         {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
       </fieldset>
-      <div className="check-foot">
-        {kind?.proposed && template.image && !readOnly && (
-          <button
-            className="tool-button"
-            title={text.retakeHint}
-            disabled={checks.retaken.pending}
-            onClick={() => checks.retake(selected!)}
-          >
-            <WandSparkles size={16} />
-            {checks.retaken.pending ? text.proposing : text.retake}
-          </button>
-        )}
-        {selected && (
-          <More>
-            {mayRepeat && !showsGrid && <Repeat bench={bench} shape={selected} />}
-            {selected.finder && <CropSettings region={selected} />}
-            {!isIdleFinder && !selected.finder && <ObjectOffer bench={bench} />}
-            {kind?.Advanced && <kind.Advanced {...form} />}
-            <FaultNames tool={tool} />
-            <ShapeSettings bench={bench} shape={selected} />
-            {tool && settings && !ownToolOf(recipe, selected.path) && (
-              <NameSetting
-                label={text.toolName}
-                name={tool}
-                taken={keysAt(recipe, ['tools'])}
-                onRenamed={(name) =>
-                  changeText((yaml) => renameTool(yaml, tool, name), 'tool name')
-                }
-              />
-            )}
-          </More>
-        )}
-      </div>
+      {selected && (
+        <More>
+          {kind?.proposed && template.image && !readOnly && (
+            <button
+              className="button-secondary"
+              title={text.retakeHint}
+              disabled={checks.retaken.pending}
+              onClick={() => checks.retake(selected!)}
+            >
+              <WandSparkles size={16} />
+              {checks.retaken.pending ? text.proposing : text.retake}
+            </button>
+          )}
+          {selected.finder && <CropSettings region={selected} />}
+          {!isIdleFinder && !selected.finder && <ObjectOffer bench={bench} />}
+          {kind?.Advanced && <kind.Advanced {...form} />}
+          {mayRepeat && !showsGrid && <Repeat bench={bench} shape={selected} />}
+          <FaultNames tool={tool} />
+          <ShapeSettings bench={bench} shape={selected} />
+          {tool && settings && !ownToolOf(recipe, selected.path) && (
+            <NameSetting
+              label={text.toolName}
+              name={tool}
+              taken={keysAt(recipe, ['tools'])}
+              onRenamed={(name) => changeText((yaml) => renameTool(yaml, tool, name), 'tool name')}
+            />
+          )}
+        </More>
+      )}
     </div>
   )
 }

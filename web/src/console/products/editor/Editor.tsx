@@ -187,15 +187,14 @@ export function Editor(props: Props) {
   const foot = (
     <div className="panel-foot">
       <Obstacles request={check.error || check.pending ? check : shown} />
-      <IconButton
-        title={text.undo}
-        Icon={Undo2}
-        disabled={!history?.past.length}
-        onClick={() => undo(editKey)}
-      />
-      <button className="tool-button" disabled={!isDirty} onClick={() => record(editKey)}>
-        {text.discard}
-      </button>
+      {!!history?.past.length && (
+        <IconButton title={text.undo} Icon={Undo2} onClick={() => undo(editKey)} />
+      )}
+      {isDirty && (
+        <button className="tool-button" onClick={() => record(editKey)}>
+          {text.discard}
+        </button>
+      )}
       <span className="grow" />
       <LimitsButton disabled={isBlocked || check.pending || template.pending} />
       <SaveButton editKey={editKey} canSave={isDirty && !isBlocked && !check.pending} />

@@ -18,7 +18,7 @@ const turns = [-12, 28]
 export function LocatorChoice(props: { align: string; onChosen(align: string): void }) {
   const text = useTexts(texts)
   return (
-    <div className="locator-choice">
+    <div className="check-choices locator-choice">
       {(['none', 'rigid', 'silhouette'] as const).map((align) => (
         <button
           key={align}

@@ -4,9 +4,10 @@ import { longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import type { Changed } from '../../../problems/Warnings.tsx'
-import type { Work } from '../../../ui/hooks.ts'
+import { Dialog } from '../../../ui/Dialog.tsx'
+import { useRequest, type Work } from '../../../ui/hooks.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
-import { Note } from '../../ui/layout.tsx'
+import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { ChangeList } from '../../versions/ChangeList.tsx'
 import type { Version } from '../../versions/words.ts'
@@ -33,36 +34,11 @@ export interface Saving {
 
 export const SavingContext = createContext<Saving | null>(null)
 
-export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boolean }) {
-  const text = useTexts(texts).save
-  const [open, setOpen] = useState(false)
-  return (
-    <>
-      <button className="button-primary" disabled={!canSave} onClick={() => setOpen(true)}>
-        {text.action}
-      </button>
-      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
-    </>
-  )
-}
-
-/** Shows the change in words, and asks for one reason that serves both the draft and its release. */
-function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) {
+function useSave(editKey: string) {
   const { operator: by } = useApp()
-  const text = useTexts(texts).save
-  const { name, edit, outdated } = useEditing()
+  const { edit } = useEditing()
   const saving = useContext(SavingContext)!
-  const { isNew, active, activeModels } = saving
   const [waiting, setWaiting] = useState(false)
-  const checkCameras = (signal: AbortSignal) =>
-    longCall('POST /v1/recipes/check', {
-      body: toForm({ edited: toEdited(edit), checkCameras: true }, edit.templates),
-      signal,
-    })
-  // If this request fails, the gate still names the cameras before anything is released.
-  const check = useAnswer(useMemo(() => (isNew ? undefined : checkCameras), [edit, isNew]))
-  const stopped = check.value?.stoppedCameras ?? []
-
   const save = async (reason: string, { signal }: Work) => {
     const { models, ...change } = toEdited(edit)
     const request = { recipes: [{ ...change, base: edit.base }], models, by, reason }
@@ -99,6 +75,70 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
     }
     forget(editKey)
   }
+  return { keep, release, waiting }
+}
+
+interface Props {
+  editKey: string
+  canSave: boolean
+}
+
+export function SaveButton({ editKey, canSave }: Props) {
+  const text = useTexts(texts).save
+  const { isNew } = useContext(SavingContext)!
+  const [open, setOpen] = useState(false)
+  if (isNew) return <CreateButton {...{ editKey, canSave }} />
+  return (
+    <>
+      <button className="button-primary" disabled={!canSave} onClick={() => setOpen(true)}>
+        {text.action}
+      </button>
+      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+/** A new product replaces no version, so there is no change to confirm and no reason to ask for. */
+function CreateButton({ editKey, canSave }: Props) {
+  const text = useTexts(texts).save
+  const { reason = text.firstReason } = useContext(SavingContext)!
+  const { release } = useSave(editKey)
+  const { busy, error, run, cancel } = useRequest()
+  return (
+    <>
+      <button
+        className="button-primary"
+        disabled={!canSave || busy}
+        onClick={() => run((work) => release(reason, work))}
+      >
+        {text.create}
+      </button>
+      {/* The dialog is modal, because an edit that is made meanwhile would be lost. */}
+      {busy && (
+        <Dialog title={text.create} persistent onClose={cancel}>
+          <p role="status">{text.waiting}</p>
+        </Dialog>
+      )}
+      <ErrorText error={error} />
+    </>
+  )
+}
+
+/** Shows the change in words, and asks for one reason that serves both the draft and its release. */
+function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) {
+  const text = useTexts(texts).save
+  const { name, edit, outdated } = useEditing()
+  const { active, activeModels, reason } = useContext(SavingContext)!
+  const { keep, release, waiting } = useSave(editKey)
+  const checkCameras = (signal: AbortSignal) =>
+    longCall('POST /v1/recipes/check', {
+      body: toForm({ edited: toEdited(edit), checkCameras: true }, edit.templates),
+      signal,
+    })
+  // If this request fails, the gate still names the cameras before anything is released.
+  const check = useAnswer(useMemo(() => checkCameras, [edit]))
+  const stopped = check.value?.stoppedCameras ?? []
+
   const modelOf = (label: string) => label.split('@')[0]
   const models = activeModels.map(
     (old) => edit.models.find((it) => modelOf(it) === modelOf(old)) ?? old,
@@ -106,11 +146,11 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
   return (
     <FormDialog
       title={text.title(name)}
-      submit={isNew ? text.create : text.release}
+      submit={text.release}
       withReason
-      product={isNew ? undefined : name}
-      reason={saving.reason ?? (isNew ? text.firstReason : '')}
-      alternative={isNew ? undefined : { submit: text.keep, onSubmit: keep }}
+      product={name}
+      reason={reason}
+      alternative={{ submit: text.keep, onSubmit: keep }}
       onSubmit={release}
       onClose={onClose}
     >
@@ -127,7 +167,7 @@ function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) 
         </Note>
       )}
       <p className="muted" role="status">
-        {waiting ? text.waiting : text[isNew ? 'createHint' : 'releaseHint']}
+        {waiting ? text.waiting : text.releaseHint}
       </p>
     </FormDialog>
   )

@@ -13,6 +13,7 @@ import { texts } from './i18n/index.ts'
 import { LocatorChoice } from './LocatorChoice.tsx'
 import { boundsOf, boxOutline, isLocator, keysAt, listAt } from './recipe.ts'
 import { regionTexts, renameCheck, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
+import { outlinesOf } from './toolKinds.ts'
 import type { Bench } from './useBench.ts'
 import { setValue, valueAt, type Path } from './yamlEdit.ts'
 
@@ -28,6 +29,10 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
   const bounds = boundsOf(shape)
   const isRound = isCircle(shape)
   const views = listAt(recipe, ['views']).map(String)
+  const tool = textAt(recipe, [...path, 'tool'])
+  const outlines = isBox ? outlinesOf(valueAt(recipe, ['tools', tool]) as Recipe) : undefined
+  const mayBe = (outline: 'circle' | 'polygon') => outlines?.includes(outline) ?? true
+  const hasOtherPurpose = !tool || keysAt(recipe, ['tools']).length > 1
   const copy = (size: Size) => {
     const by = copyOffset * size.width
     bench.add(kind, moved(shape, { x: by, y: by }, size), valueAt(recipe, path) as Recipe)
@@ -42,7 +47,7 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
             taken={regionTexts(recipe, 'name')}
             onRenamed={(name) => changeText((yaml) => renameCheck(yaml, path, name), `${id}.name`)}
           />
-          {hasPlace && <Purpose region={path} />}
+          {hasPlace && hasOtherPurpose && <Purpose region={path} />}
           {hasPlace && views.length > 0 && (
             <ChoiceSetting
               label={text.view}
@@ -55,63 +60,67 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
           )}
         </div>
       )}
-      {isBox && (
-        <div className="sides">
-          {text.sides.map((side, i) => (
-            <Field key={i} label={side}>
-              <Input
-                inputMode="numeric"
-                value={String(bounds[i])}
-                onText={(typed) => {
-                  const box = bounds.with(i, Number(typed))
-                  if (typed && box[0] < box[2] && box[1] < box[3]) onChanged(boxOutline(box), id)
-                }}
+      {hasPlace && (
+        <Fold title={text.box} open={!tool}>
+          {isBox && (
+            <div className="sides">
+              {text.sides.map((side, i) => (
+                <Field key={i} label={side}>
+                  <Input
+                    inputMode="numeric"
+                    value={String(bounds[i])}
+                    onText={(typed) => {
+                      const box = bounds.with(i, Number(typed))
+                      if (typed && box[0] < box[2] && box[1] < box[3]) {
+                        onChanged(boxOutline(box), id)
+                      }
+                    }}
+                  />
+                </Field>
+              ))}
+            </div>
+          )}
+          {mayBe('circle') && shape.corners.length > 2 && (
+            <label className="check">
+              <input
+                type="checkbox"
+                checked={isRound}
+                onChange={() => onChanged(isRound ? boxOutline(bounds) : asCircle(shape))}
               />
-            </Field>
+              {text.circle}
+            </label>
+          )}
+          {mayBe('polygon') && shape.corners.length > 2 && !isRound && (
+            <label className="check">
+              <input
+                type="checkbox"
+                checked={!isBox}
+                onChange={() => onChanged(isBox ? { ...shape, isBox: false } : boxOutline(bounds))}
+              />
+              {text.polygon}
+            </label>
+          )}
+          {!isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
+          {!readOnly && <p className="muted">{text.moveHint}</p>}
+        </Fold>
+      )}
+      {hasPlace && !readOnly && template.bitmap && (
+        <div className="button-row">
+          <button className="button-secondary" onClick={() => copy(template.bitmap!)}>
+            <Copy size={16} />
+            {text.copy}
+          </button>
+          {bench.boxes.map((box) => (
+            <button
+              key={box.id}
+              className="button-secondary"
+              aria-pressed={box === bench.box}
+              onClick={() => bench.select(box.id)}
+            >
+              {box.label}
+            </button>
           ))}
         </div>
-      )}
-      {shape.corners.length > 2 && (
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={isRound}
-            onChange={() => onChanged(isRound ? boxOutline(bounds) : asCircle(shape))}
-          />
-          {text.circle}
-        </label>
-      )}
-      {shape.corners.length > 2 && !isRound && (
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={!isBox}
-            onChange={() => onChanged(isBox ? { ...shape, isBox: false } : boxOutline(bounds))}
-          />
-          {text.polygon}
-        </label>
-      )}
-      {hasPlace && !isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
-      {hasPlace && !readOnly && template.bitmap && (
-        <>
-          <p className="muted">{text.moveHint}</p>
-          <div className="button-row">
-            <button className="button-secondary" onClick={() => copy(template.bitmap!)}>
-              <Copy size={16} />
-              {text.copy}
-            </button>
-            {bench.boxes.map((box) => (
-              <button
-                key={box.id}
-                className="button-secondary"
-                aria-pressed={box === bench.box}
-                onClick={() => bench.select(box.id)}
-              >
-                {box.label}
-              </button>
-            ))}
-          </div>
-        </>
       )}
     </>
   )

@@ -14,13 +14,12 @@ import { useBitmap } from '../try/Stage.tsx'
 import { dropOn, type Trial } from '../try/TryPanel.tsx'
 import { sourceOf, Summary } from '../try/TryResult.tsx'
 import { AddPanel } from './AddPanel.tsx'
-import { Advanced } from './Advanced.tsx'
-import { CameraTab } from './CameraTab.tsx'
+import { CameraTab, useHasCameraTab } from './CameraTab.tsx'
 import type { CheckKind } from './CheckCards.tsx'
 import { ChecksPanel } from './ChecksPanel.tsx'
 import { resultsOf, useEditing } from './context.ts'
 import { Drawing } from './Drawing.tsx'
-import { FaultQuestion } from './faults/FaultNames.tsx'
+import { GeneralTab } from './GeneralTab.tsx'
 import { texts } from './i18n/index.ts'
 import { useFinders } from './objects/find.ts'
 import { findersOf } from './objects/rules.ts'
@@ -31,7 +30,7 @@ import { TemplatePanel } from './TemplatePanel.tsx'
 import { useBench, type Bench } from './useBench.ts'
 import { useWholeImage } from './useWholeImage.ts'
 
-const sections = ['checks', 'template', 'camera', 'advanced'] as const
+const sections = ['checks', 'template', 'camera', 'general'] as const
 
 interface Props {
   trial: Trial
@@ -51,7 +50,10 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
   const bench = useBench()
   const isEmpty = toolsOf(recipe).length === 0
   const wanted = bench.section === 'checks' && isEmpty && !readOnly ? 'add' : bench.section
-  const section = isYaml ? wanted : 'advanced'
+  const section = isYaml ? wanted : 'general'
+
+  const hasCameraTab = useHasCameraTab() || section === 'camera'
+  const tabs = sections.filter((it) => it !== 'camera' || hasCameraTab)
 
   const [liveStage, setLiveStage] = useState<HTMLElement | null>(null)
   const [hasBegun, setHasBegun] = useState(false)
@@ -59,8 +61,10 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
   useEffect(() => {
     if (hasBegun || !isReady) return
     setHasBegun(true)
+    if (!firstCheck || !isEmpty) return
     // A surface check begins in the editor only for a tray. A single part has its own form.
-    if (firstCheck && isEmpty) bench.checks.begin(firstCheck, firstCheck === 'surface')
+    if (firstCheck === 'surface') bench.checks.begin(firstCheck, true)
+    else bench.checks.offer(firstCheck)
   }, [isReady])
 
   // Shapes are drawn on the template, by pointer or with Enter.
@@ -93,7 +97,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
   }
   return (
     <div
-      className={`recipe-editor ${section === 'advanced' ? 'wide-panel' : ''}`}
+      className={`recipe-editor ${section === 'general' ? 'wide-panel' : ''}`}
       onDragOver={(event) => event.preventDefault()}
       onDrop={(event) => dropOn(trial, event)}
     >
@@ -121,7 +125,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
       )}
       <section className="editor-panel" aria-label={text.panel}>
         <div className="panel-tabs">
-          {sections.map((it) => (
+          {tabs.map((it) => (
             <button
               key={it}
               className="tab"
@@ -150,7 +154,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
           {section === 'add' && <AddPanel bench={bench} />}
           {section === 'template' && <TemplatePanel bench={bench} />}
           {section === 'camera' && <CameraTab trial={trial} stage={liveStage} />}
-          {section === 'advanced' && <Advanced />}
+          {section === 'general' && <GeneralTab />}
         </div>
         {foot}
       </section>
@@ -215,7 +219,6 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
         </div>
       )}
       {!trial.image && <NotVerified tool={bench.tool} />}
-      {!trial.image && <FaultQuestion bench={bench} />}
       <div className="canvas-title">
         {response && <Summary response={response} stale={isStale} />}
         {size && <b>{trial.image ? nameOf(trial.image) : text.sections.template}</b>}

@@ -17,6 +17,16 @@ interface Props {
   keep?: number
   /** Edits the text before the key is set. */
   before?(yaml: string): string
+  /** False if the key has no effect with the present choices. See useIsShown. */
+  applies?: boolean
+}
+
+/** A key that does not apply is hidden, unless the recipe states it. Its field then stays while a person empties it. */
+function useIsShown({ path, applies = true }: Props) {
+  const isStated = valueAt(useEditing().recipe, path) !== undefined
+  const [wasStated, setWasStated] = useState(isStated)
+  if (isStated && !wasStated) setWasStated(true)
+  return applies || wasStated
 }
 
 function useSetting({ path, keep, before = (yaml) => yaml }: Props) {
@@ -41,6 +51,7 @@ function useSetting({ path, keep, before = (yaml) => yaml }: Props) {
 function Setting(props: Props & { problem?: string; children: ReactNode }) {
   const text = useTexts(texts)
   const proposed = isProposed(useEditing().recipe, props.path)
+  if (!useIsShown(props)) return null
   return (
     <div className="setting">
       <Field label={props.label} hint={props.problem ? undefined : props.hint}>
@@ -170,6 +181,7 @@ export function ChoiceSetting({ options, fallback = '', onChosen, ...props }: Ch
 export function FlagSetting(props: Props & { onChanged?(on: boolean): void }) {
   const { value, set } = useSetting(props)
   const { onChanged = (on: boolean) => set(on || undefined) } = props
+  if (!useIsShown(props)) return null
   return (
     <label className="check">
       <input

@@ -284,8 +284,8 @@ export function lacksClasses(recipe: Recipe, tool: string): boolean {
 export interface NewTool {
   /** A number is added if the recipe has that name already. */
   name: string
-  /** The card that adds the tool. By default, it is the card of the same name. */
-  card?: string
+  /** The check that adds the tool. By default, it is the check of the same name. */
+  check?: string
   /** model is a free name for a model that is still to be taught. bounds are those of the region. */
   settings(model: string, bounds: number[]): Recipe
 }

@@ -3,6 +3,7 @@ import type { ComponentType } from 'react'
 import type { Language } from '../../../i18n/index.ts'
 import type { Fault } from '../../../state/faults.ts'
 import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
+import type { texts } from './i18n/index.ts'
 import type { Side } from './LimitBar.tsx'
 import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe, type Shape } from './recipe.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
@@ -21,34 +22,38 @@ export interface ToolFormProps {
   follow(to: (yaml: string) => string): void
   /** Whether the next click within the region picks a point of the template. See ToolKind.picks. */
   picker: { isOn: boolean; set(isOn: boolean): void }
-  /** Begins to add another check, as its card does. */
-  addCheck(card: string): void
+  /** Begins to add another check. */
+  addCheck(check: string): void
 }
 
-/** One answer to "What do you want to check?". */
-interface Card {
-  /** The key of the card's words, and the name of its presets. */
+/** One answer to "What do you want to check?". Its words are among the editor's texts. */
+export type Card = keyof typeof texts.en.cards
+
+/** A way to use a kind of tool. */
+export interface Check {
+  /** The key of the check's words, and the name of its presets. */
   name: string
-  /** The cards of all kinds are sorted by this number. */
+  /** The card that offers the check. Without a card, only another check's form offers it. */
+  card?: Card
+  /** The checks of all kinds are sorted by this number. A card takes the place and the picture of its first check. */
   order: number
   /** The region is drawn as a circle. */
   isRound?: boolean
   /** The whole image is offered in place of a box. */
   takesWholeImage?: boolean
-  /**
-   * SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. A card without a picture is
-   * a second choice, which only another check's form offers.
-   */
+  /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
   picture?: Record<string, string | undefined>
 }
 
 /** The words of a kind that the editor shows outside the kind's form. */
 interface ToolTexts {
-  /** The words of each card. `where` tells the user where to draw the box. */
-  cards: Record<string, { title: string; example: string; where: string }>
+  /** The words of each check. `where` tells the user where to draw the box. */
+  checks: Record<string, { title: string; example: string; where: string }>
   /** The faults that still pass. This is shown beside proposed settings. */
   notVerified?: string
 }
+
+type OtherOutline = 'circle' | 'polygon'
 
 export interface ToolKind {
   /** The key by which a tool selects the kind. */
@@ -75,13 +80,15 @@ export interface ToolKind {
   boxes?(language: Language): { path: Path; label: string }[]
   /** The key below the kind for the ring within the region, or within the box at a path. Undefined without a ring. */
   ringOf?(settings: Recipe, box?: Path): Path | undefined
+  /** See outlinesOf. By default, a region may have any outline. */
+  outlines?(settings: Recipe): OtherOutline[]
   /** The id of the answer in which a proposal takes a clicked point of the template. */
   picks?: string
   /** Replaces the text `notVerified` for some settings. */
   notVerified?(settings: Recipe, language: Language): string | undefined
   texts: Record<Language, ToolTexts>
-  cards: Card[]
-  /** What the card of that name adds. Of several with one name, the first that suits the template is taken. */
+  checks: Check[]
+  /** What the check of that name adds. Of several with one name, the first that suits the template is taken. */
   presets: NewTool[]
 }
 
@@ -95,13 +102,20 @@ export const kindOf = (tool?: Recipe) =>
 
 export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 
-/** The cards of all kinds with their words, in the order in which they are offered. */
-export const cardsIn = (language: Language) =>
-  toolKinds
-    .flatMap(({ name, cards, texts }) =>
-      cards.map((it) => ({ ...it, kind: name, ...texts[language].cards[it.name] })),
-    )
-    .toSorted((a, b) => a.order - b.order)
+/** The checks of all kinds, in the order in which they are offered. */
+export const allChecks = toolKinds
+  .flatMap((kind) => kind.checks.map((it) => ({ ...it, kind })))
+  .toSorted((a, b) => a.order - b.order)
+
+export const checkNamed = (name?: string) => allChecks.find((it) => it.name === name)
+
+export const checksOf = (card?: Card) => allChecks.filter((it) => card && it.card === card)
+
+/** The outlines besides a box that make a difference to a tool. */
+export function outlinesOf(tool?: Recipe): OtherOutline[] {
+  const kind = kindOf(tool)
+  return kind?.outlines?.(tool![kind.name] as Recipe) ?? ['circle', 'polygon']
+}
 
 /** The boxes that a tool has in its settings. */
 export const boxesOf = (recipe: Recipe, tool: string, language: Language) =>

@@ -10,11 +10,11 @@ import { texts } from './i18n/index.ts'
 import { addShape, boundsOf, fieldOf, listAt, removeShape, setOutline } from './recipe.ts'
 import { shapeLists, shapesOf, templateOf, textAt } from './recipe.ts'
 import type { Outline, Recipe, ShapeKind } from './recipe.ts'
-import { boxesOf, cardsIn, kindOf } from './toolKinds.ts'
+import { boxesOf, checkNamed, kindOf } from './toolKinds.ts'
 import { useChecks } from './useChecks.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
-type Section = 'checks' | 'add' | 'template' | 'camera' | 'advanced'
+type Section = 'checks' | 'add' | 'template' | 'camera' | 'general'
 
 const draftShape: Omit<ShownShape, keyof Outline> = {
   id: 'draft',
@@ -47,7 +47,6 @@ export function useBench() {
     setWantsCircle(false)
   })
   const { adding } = checks
-  const card = cardsIn(language).find(({ name }) => name === adding?.kind)
 
   const shapes = shapesOf(recipe)
     .filter((shape) => ['', template.key].includes(templateOf(recipe, shape, template.keys)))
@@ -124,7 +123,7 @@ export function useBench() {
     reshapeRegion,
     /** The place that was drawn for a new check. It stays after a refusal, so that it can be adjusted. */
     draft: adding?.isDrawn ? { ...draftShape, ...adding.outline! } : undefined,
-    drawsCircle: wantsCircle || !!card?.isRound,
+    drawsCircle: wantsCircle || !!checkNamed(adding?.kind)?.isRound,
     setWantsCircle,
     ring: ringKey && Number(textAt(recipe, [...settings, ...ringKey])),
     setRing: (share: number) =>
@@ -143,7 +142,7 @@ export function useBench() {
         'pitch',
       ),
     /** Present while a drag draws a box. */
-    draw: checks.adding ? checks.place : mode && drawShape,
+    draw: adding && !adding.isUndecided ? checks.place : mode && drawShape,
     open(to: Section) {
       stopDrawing()
       setSection(to)

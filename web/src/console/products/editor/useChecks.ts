@@ -20,7 +20,7 @@ import {
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
-import { kindOf, toolPresets } from './toolKinds.ts'
+import { checkNamed, checksOf, kindOf, toolPresets } from './toolKinds.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
 /** These kinds are first tried on the whole image. The others need a box. */
@@ -44,6 +44,8 @@ export function useChecks(onAdded: (id: string) => void) {
     kind: CheckKind
     outline?: Outline
     isDrawn?: boolean
+    /** The person has yet to choose among the checks of this check's card. */
+    isUndecided?: boolean
     isGrid?: boolean
     /** The grid is that of the pockets of a located pack. */
     isPack?: boolean
@@ -51,8 +53,6 @@ export function useChecks(onAdded: (id: string) => void) {
     before?: string
     answers?: Answers
   }>()
-  /** The id of the region whose faults the editor asks a person to name. */
-  const [justAdded, setJustAdded] = useState<string>()
   const [retaking, setRetaking] = useState<{ id: string; answers?: Answers }>()
   /** The questions of each proposal, by the JSON of the tool that it led to. They therefore follow Undo. */
   const asked = useRef(new Map<string, ProposalQuestion[]>())
@@ -71,7 +71,7 @@ export function useChecks(onAdded: (id: string) => void) {
     settings: (_, box) => preset.settings(textModel.id, box),
   })
   const presetsOf = (kind: CheckKind) => {
-    const presets = toolPresets.filter(({ name, card = name }) => card === kind)
+    const presets = toolPresets.filter(({ name, check = name }) => check === kind)
     return kind === 'print' ? presets.map(withTextModel) : presets
   }
   const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))
@@ -113,7 +113,6 @@ export function useChecks(onAdded: (id: string) => void) {
       const names = models.map(({ ref }) => ref.name)
       const yaml = withProposal(addTool(drawn, region.path, preset, names), region, proposal)
       reopen(region.id)
-      setJustAdded(region.id)
       onAdded(region.id)
       return { yaml, taught: carryTeaching(edit, yaml) }
     })
@@ -166,6 +165,17 @@ export function useChecks(onAdded: (id: string) => void) {
     useMemo(() => retaking && retake, [retaking]),
     150,
   )
+  const begin = (kind: CheckKind, isGrid = false) => {
+    const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
+    const { width, height } = template.bitmap!
+    // The whole template would leave the frame as soon as the part moves.
+    const triesWhole = isFixed && isFirst && findsItsPlace.includes(kind)
+    setAdding({
+      kind,
+      isGrid,
+      outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined,
+    })
+  }
   const pendingAnswers = retaken.pending ? retaking?.answers : undefined
 
   return {
@@ -173,20 +183,14 @@ export function useChecks(onAdded: (id: string) => void) {
     added,
     lacksTextModel,
     retaken,
-    justAdded,
-    closeNaming: () => setJustAdded(undefined),
     beginPack: (kind: CheckKind) =>
       setAdding({ kind, isGrid: true, isPack: true, before: adding?.before ?? present.yaml }),
-    begin(kind: CheckKind, isGrid = false) {
-      const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
-      const { width, height } = template.bitmap!
-      // The whole template would leave the frame as soon as the part moves.
-      const triesWhole = isFixed && isFirst && findsItsPlace.includes(kind)
-      setAdding({
-        kind,
-        isGrid,
-        outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined,
-      })
+    begin,
+    /** Begins with a card's first check, unless that check would be added before its alternatives were seen. */
+    offer(kind: CheckKind) {
+      const hasAlternatives = checksOf(checkNamed(kind)?.card).length > 1
+      if (hasAlternatives && findsItsPlace.includes(kind)) setAdding({ kind, isUndecided: true })
+      else begin(kind)
     },
     place: (outline: Outline) =>
       setAdding({ ...adding!, outline, isDrawn: true, answers: undefined }),
@@ -194,7 +198,6 @@ export function useChecks(onAdded: (id: string) => void) {
     addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
     cancel() {
       if (adding?.before) changeText(() => adding.before!)
-      setJustAdded(undefined)
       setAdding(undefined)
       setRetaking(undefined)
     },

@@ -9,7 +9,7 @@ export const en = {
   sectionsLabel: 'Sections',
   active: 'Active',
   sections: {
-    checks: 'Checks',
+    checks: 'Editor',
     images: 'Images',
     run: 'Run',
     versions: 'Versions',
@@ -43,7 +43,6 @@ export const en = {
     title: (name: string) => `Save ${name}`,
     create: 'Create product',
     firstReason: 'New product',
-    createHint: 'Next you choose where its images come from. You can change every setting later.',
     release: 'Save and release',
     keep: 'Save as draft',
     releaseHint:

@@ -8,7 +8,7 @@ export const zh: typeof en = {
   sectionsLabel: '栏目',
   active: '已启用',
   sections: {
-    checks: '检查项',
+    checks: '编辑器',
     images: '图像',
     run: '运行',
     versions: '版本',
@@ -41,7 +41,6 @@ export const zh: typeof en = {
     title: (name) => `保存 ${name}`,
     create: '创建产品',
     firstReason: '新建产品',
-    createHint: '下一步选择图像来源。所有设置以后都可以更改。',
     release: '保存并发布',
     keep: '保存为草稿',
     releaseHint: '发布前会先用已知缺陷检查，随后在所有工位生效。草稿不会影响产线。',

@@ -162,10 +162,11 @@ export function Stage({
   })
 
   const buttons = [
-    { title: text.zoomIn, Icon: ZoomIn, keys: '+=', run: () => viewport.zoomBy(zoomStep) },
-    { title: text.zoomOut, Icon: ZoomOut, keys: '-', run: () => viewport.zoomBy(1 / zoomStep) },
     { title: text.fit, Icon: Maximize, keys: '0', run: viewport.toggleFit },
+    { title: text.zoomOut, Icon: ZoomOut, keys: '-', run: () => viewport.zoomBy(1 / zoomStep) },
+    { title: text.zoomIn, Icon: ZoomIn, keys: '+=', run: () => viewport.zoomBy(zoomStep) },
   ]
+  const isZoomed = transform.zoom > fitImage(imageSize, paneSize).zoom
   const onKey = (event: KeyboardEvent) => {
     onKeyDown?.(event)
     if (event.defaultPrevented || event.ctrlKey || event.metaKey) return
@@ -203,7 +204,7 @@ export function Stage({
         </svg>
       </div>
       <div className="zoom-buttons">
-        {buttons.map(({ title, Icon, run }) => (
+        {(isZoomed ? buttons : buttons.slice(-1)).map(({ title, Icon, run }) => (
           <IconButton key={title} title={title} Icon={Icon} onClick={run} />
         ))}
       </div>

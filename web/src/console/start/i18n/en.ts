@@ -2,7 +2,6 @@
 export const en = {
   title: 'New product',
   titleOf: (name: string) => `New product: ${name}`,
-  summary: 'A name and one image of a good part are enough to start.',
   name: 'Product name',
   nameHint: 'Use a–z, 0–9, _ and -.',
   taken: 'Another product has this name.',
@@ -12,8 +11,6 @@ export const en = {
   chooseFile: 'Choose a file',
   fromCamera: 'From a camera',
   trySample: 'Try the sample',
-  question: 'What do you want to check?',
-  questionHint: 'Choose one. Most products can get more checks afterwards.',
   incomplete: 'First enter a name and choose an image.',
   back: 'Back',
   tray: 'A tray of parts: draw its grid',

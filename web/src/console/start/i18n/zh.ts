@@ -3,7 +3,6 @@ import type { en } from './en.ts'
 export const zh: typeof en = {
   title: '新建产品',
   titleOf: (name) => `新建产品：${name}`,
-  summary: '只需一个名称和一张良品图像即可开始。',
   name: '产品名称',
   nameHint: '可使用 a–z、0–9、_ 和 -。',
   taken: '已有其他产品使用此名称。',
@@ -13,13 +12,11 @@ export const zh: typeof en = {
   chooseFile: '选择文件',
   fromCamera: '从相机获取',
   trySample: '试用示例',
-  question: '您想检查什么？',
-  questionHint: '请选择一项。大多数产品之后还可以添加更多检查项。',
   incomplete: '请先输入名称并选择图像。',
   tray: '整盘工件：绘制网格',
   back: '返回',
   model: {
-    title: '自己的模型',
+    title: '自有模型',
     hint: '请上传 ONNX 格式的检测、分类或分割模型，然后用几张图像试检。',
     upload: '上传模型',
     use: (model) => `使用 ${model}`,

@@ -156,8 +156,8 @@ export const en = {
   },
   arriving: 'Images are still arriving.',
   settings: 'Settings',
-  advanced: 'Advanced',
-  advancedResult: 'Advanced: the model and its speed',
+  advanced: 'Advanced settings',
+  advancedResult: 'The model and its speed',
   quality: {
     noBadParts: '. Not yet tested with bad parts.',
     missedLimit: ([n, of]: Odds) => `Up to ${n} in ${of} bad parts could be missed.`,

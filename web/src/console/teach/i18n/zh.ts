@@ -143,8 +143,8 @@ export const zh: typeof en = {
   },
   arriving: '图像仍在传入。',
   settings: '设置',
-  advanced: '高级',
-  advancedResult: '高级：模型及其速度',
+  advanced: '高级设置',
+  advancedResult: '模型及其速度',
   quality: {
     noBadParts: '。尚未用不良品测试。',
     missedLimit: ([n, of]) => `每 ${of} 件不良品最多可能漏检 ${n} 件。`,

@@ -105,7 +105,7 @@ export const en = {
     before: 'Before',
     after: 'After',
     nothing: 'Nothing',
-    asYaml: 'Advanced: the change as YAML',
+    asYaml: 'The change as YAML',
     wholeFile: 'Show the whole file',
     noImage: 'No such image.',
     allImages: (n: number) => `Show all ${n}`,
@@ -240,7 +240,7 @@ export const en = {
     usedBy: (names: string) => `used by ${names}`,
     unused: 'used by no product',
     pinned:
-      'The product names a version of this model. To use another, change the model under Checks.',
+      'The product names a version of this model. To use another, change the model in the editor.',
     failed: 'Cannot load',
     loading: 'Loading',
     runsOn: (devices: string) => `Loaded on ${devices}`,

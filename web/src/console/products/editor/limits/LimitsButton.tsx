@@ -37,7 +37,6 @@ export function LimitsButton({ disabled }: { disabled: boolean }) {
     <>
       <button
         className="tool-button set-limits"
-        title={text.title}
         disabled={disabled || !collection.isLoaded || collection.arriving > 0}
         onClick={() => setOpen(true)}
       >
@@ -96,7 +95,7 @@ function LimitsDialog({ onClose }: { onClose(): void }) {
   const remedyFor = (check: string) =>
     text.remedies[kindOf(valueAt(recipe, ['tools', check]) as Recipe)?.name ?? ''] ?? text.remedy
   return (
-    <Dialog title={text.title} className="limits-dialog" persistent onClose={onClose}>
+    <Dialog title={text.open} className="limits-dialog" persistent onClose={onClose}>
       {good.length < minImages && <p>{text.needsImages(minImages, good.length)}</p>}
       {limits.pending && (
         <p role="status">

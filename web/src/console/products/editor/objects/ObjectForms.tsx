@@ -7,11 +7,11 @@ import { VerdictBadge } from '../../../../ui/badges.tsx'
 import type { RegionResult } from '../../../../wire.gen.ts'
 import { ErrorText, Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
-import { CardPicture } from '../CheckCards.tsx'
+import { CheckChoices } from '../CheckCards.tsx'
 import { useEditing } from '../context.ts'
 import { FlagSetting, NumberSetting } from '../controls.tsx'
 import { fieldOf, listAt, modelOf, textAt, type Shape } from '../recipe.ts'
-import { cardsIn, toolPresets } from '../toolKinds.ts'
+import { allChecks, toolPresets } from '../toolKinds.ts'
 import { confirmedBoxes, haveOneSize } from '../tools/detector/boxes.ts'
 import type { Bench } from '../useBench.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
@@ -21,15 +21,14 @@ import { ObjectRanges } from './ObjectRanges.tsx'
 import { addObjectCheck, finderOf, ignoredBorders, setIgnoredBorders } from './rules.ts'
 import './style.css'
 
-/** The cards whose checks can judge an object. */
-const objectCards = ['surface', 'kind', 'model']
+/** The checks that can judge an object. */
+const objectChecks = ['surface', 'kind', 'model']
 
 /** So many objects have a badge in the panel. All are drawn on the image. */
 const maxListed = 12
 
 /** Asks what to check on each object of the selected finder, and adds that check. */
 export function ObjectQuestion({ bench }: { bench: Bench }) {
-  const { language } = useApp()
   const text = useTexts(texts)
   const { recipe, models, collection, template, changeText } = useEditing()
   const finder = bench.selected!
@@ -38,8 +37,8 @@ export function ObjectQuestion({ bench }: { bench: Bench }) {
   )
   const isTaught = Boolean(valueAt(recipe, ['tools', bench.tool, 'detector']))
   const { objects, pending, error } = useTemplateObjects(finder)
-  const add = (card: string) => {
-    const preset = toolPresets.find(({ name }) => name === card)!
+  const add = (check: string) => {
+    const preset = toolPresets.find(({ name }) => name === check)!
     const taken = models.map(({ ref }) => ref.name)
     const hasOneSize = isTaught && haveOneSize(labelled, template.bitmap!)
     changeText((yaml) => addObjectCheck(yaml, finder, preset, objects ?? [], taken, hasOneSize))
@@ -50,14 +49,11 @@ export function ObjectQuestion({ bench }: { bench: Bench }) {
       <p role="status">{objects ? text.found(objects.length) : text.finding}</p>
       <ErrorText error={error} />
       <b>{text.question}</b>
-      {cardsIn(language)
-        .filter(({ name }) => objectCards.includes(name))
-        .map(({ name, picture, title, example }) => (
-          <button key={name} disabled={pending} onClick={() => add(name)}>
-            <CardPicture picture={picture} />
-            <b>{title}</b> <span className="muted">{example}</span>
-          </button>
-        ))}
+      <CheckChoices
+        checks={allChecks.filter(({ name }) => objectChecks.includes(name))}
+        disabled={pending}
+        onChosen={add}
+      />
     </div>
   )
 }

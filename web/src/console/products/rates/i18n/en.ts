@@ -16,5 +16,5 @@ export const en = {
   decideSpotChecks:
     'Flagged parts alone do not show what is missed. To find out, decide more spot checks and flagged parts, including ejected ones.',
   noSpotChecks:
-    'Nobody sees the parts that pass. To measure the rates, turn on spot checks under Checks, Advanced.',
+    'Nobody sees the parts that pass. To measure the rates, turn on spot checks on the editor’s tab General.',
 }

@@ -14,5 +14,5 @@ export const zh: typeof en = {
   checksWait: (n) => `待复判的抽检：${n}。`,
   atLeast: (percent, returned) => `至少 ${percent} % 的缺陷已漏检。退回的不良品：${returned}。`,
   decideSpotChecks: '仅凭报出的工件无法得知漏检率。请复判更多抽检和报出的工件，包括已剔除的工件。',
-  noSpotChecks: '合格工件无人查看。如需测量比率，请在“检查项”的“高级”中开启抽检。',
+  noSpotChecks: '合格工件无人查看。如需测量比率，请在编辑器的“常规”中开启抽检。',
 }

@@ -2,7 +2,6 @@ import { byValue, count } from '../../../../../i18n/helpers.ts'
 
 export const en = {
   open: 'Set limits',
-  title: 'Limits from good images',
   needsImages: (least: number, n: number) =>
     `This needs at least ${least} good images, and the product has ${n}. Drop images on the filmstrip, and label them as good.`,
   choosing: 'Trying other settings on the labelled images…',

@@ -2,7 +2,6 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   open: '设定限值',
-  title: '由良品图像得出限值',
   needsImages: (least, n) =>
     `至少需要 ${least} 张良品图像，而此产品只有 ${n} 张。请将图像拖到图像列表上，并标为良品。`,
   choosing: '正在用已标注的图像试验其他设置…',

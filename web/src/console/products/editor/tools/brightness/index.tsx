@@ -43,10 +43,11 @@ export default {
   proposed: ['min', 'max'],
   setLimit: (yaml, path, _, side, to) => setValue(yaml, [...path, 'brightness', side], to),
   texts,
-  cards: [
+  checks: [
     {
       name: 'presence',
-      order: 40,
+      card: 'count',
+      order: 42,
       picture: {
         part: plate + disc(64, 28, 4),
         ink: `${disc(32, 28, 7)}M29,28h6M32,25v6`,

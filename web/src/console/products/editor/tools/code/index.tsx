@@ -102,10 +102,12 @@ export default {
   faults: () => ['not_found'],
   proposed: ['pattern', 'date_format', 'offset_months', 'offset_days'],
   afterProposal: setFromGroups,
+  outlines: () => [],
   texts,
-  cards: [
+  checks: [
     {
       name: 'code',
+      card: 'marking',
       order: 70,
       picture: {
         part: plate,

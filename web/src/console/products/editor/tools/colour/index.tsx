@@ -71,10 +71,11 @@ export default {
   setLimit: (yaml, path, _value, _side, to) =>
     setValue(yaml, [...path, 'colour', 'max_delta_e'], to),
   texts,
-  cards: [
+  checks: [
     {
       name: 'colour',
-      order: 50,
+      card: 'colour',
+      order: 61,
       picture: { red: disc(30, 28, 15), orange: disc(66, 28, 15), fault: 'M48,10h36v36h-36z' },
     },
   ],

@@ -84,10 +84,11 @@ export default {
       ? setValue(yaml, [...path, name, median, side === 'min' ? 0 : 1], Math.min(to, 255))
       : setValue(yaml, [...path, name, side], Math.max(0, Math.min(to, 100))),
   texts,
-  cards: [
+  checks: [
     {
       name: 'area',
-      order: 45,
+      card: 'colour',
+      order: 60,
       picture: {
         part: 'M40,22h16v8l12,22h-40l12,-22z',
         red: 'M37,9h22v13h-22z',

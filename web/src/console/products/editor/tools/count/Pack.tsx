@@ -10,16 +10,10 @@ import type { Bench } from '../../useBench.ts'
 import { useShrinking } from '../../useShrinking.ts'
 import { texts } from './i18n/index.ts'
 
-/** If a count of the whole pack has just been added, the pockets take its place. */
-export function PackOffer({ bench }: { bench: Bench }) {
+export function PackOffer({ bench: { checks } }: { bench: Bench }) {
   const text = useTexts(texts).pack
-  const begin = () => {
-    if (bench.selected) bench.remove()
-    bench.open('add')
-    bench.checks.beginPack('surface')
-  }
   return (
-    <button className="button-secondary pack-offer" onClick={begin}>
+    <button className="button-secondary pack-offer" onClick={() => checks.beginPack('surface')}>
       {text.offer}
     </button>
   )

@@ -51,6 +51,7 @@ function Segmentation({ path }: ToolFormProps) {
   const { recipe } = useEditing()
   const at = (...keys: Path) => [...path, 'count', ...keys]
   const tones = listAt(recipe, at('tones'))
+  const correctsLight = valueAt(recipe, at('shading_correction')) === true
   return (
     <>
       <p className="muted">{text.greyHint(Math.ceil(areasOf(recipe, path).min_area_px / 5))}</p>
@@ -70,9 +71,17 @@ function Segmentation({ path }: ToolFormProps) {
           return <NumberSetting key={i} label={label} path={at('tones', i, 'grey')} required />
         })}
         <NumberSetting label={text.diameter} path={at('diameter_px')} before={pinAreas(path)} />
-        <NumberSetting label={text.maxRailArea} path={at('max_rail_area_px')} />
+        <NumberSetting
+          label={text.maxRailArea}
+          path={at('max_rail_area_px')}
+          applies={correctsLight}
+        />
       </div>
-      <FlagSetting label={text.shadingCorrection} path={at('shading_correction')} />
+      <FlagSetting
+        label={text.shadingCorrection}
+        path={at('shading_correction')}
+        applies={!textAt(recipe, at('max_rail_area_px'))}
+      />
       <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
       <FlagSetting label={text.enclosed} path={at('enclosed')} />
       <Appearance path={path} />
@@ -163,19 +172,20 @@ export default {
       to,
     ),
   texts,
-  cards: [
+  checks: [
     {
       name: 'count',
-      order: 30,
+      card: 'count',
+      order: 40,
       picture: { part: tablets, found: tablets, fault: disc(70, 39, 8) },
     },
     {
       name: 'contrast',
-      order: 18,
+      order: 81,
     },
   ],
   presets: [
-    { name: 'objects', card: 'contrast', settings: () => ({ count: { find_only: true } }) },
+    { name: 'objects', check: 'contrast', settings: () => ({ count: { find_only: true } }) },
     {
       name: 'count',
       settings: () => ({ count: { object: 'dark', min: 1, max: 1, diameter_px: 40 } }),

@@ -142,10 +142,11 @@ export default {
   setLimit: (yaml, path, { name }, side, to) =>
     setCount(yaml, [...path, 'classes', name.replace(/^objects_/, '')], { [side]: Math.round(to) }),
   texts,
-  cards: [
+  checks: [
     {
       name: 'objects',
-      order: 17,
+      card: 'objects',
+      order: 80,
       picture: {
         part: disc(20, 20, 9) + disc(48, 37, 9) + disc(76, 19, 9),
         found: 'M8,8h24v24h-24zM36,25h24v24h-24z',
@@ -155,7 +156,8 @@ export default {
     },
     {
       name: 'parts',
-      order: 31,
+      card: 'count',
+      order: 41,
       picture: {
         part: `${disc(24, 19, 9)}${disc(39, 30, 9)}${disc(25, 41, 8)}M58,14h14v28h-14z`,
         found: 'M14,9h20v20h-20zM29,20h20v20h-20zM16,32h18v18h-18zM55,11h20v34h-20z',
@@ -163,7 +165,8 @@ export default {
     },
     {
       name: 'defects',
-      order: 75,
+      card: 'defects',
+      order: 11,
       takesWholeImage: true,
       picture: {
         part: plate,

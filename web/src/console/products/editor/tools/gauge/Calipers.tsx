@@ -1,7 +1,8 @@
-// The forms of a gauge. If the gauge looks for burrs, its scale comes first, and its search is folded away.
+// The forms of a gauge. Its search is folded away, and so is its scale unless the gauge looks for burrs.
 import { useApp } from '../../../../../app/context.ts'
 import { formatReading } from '../../../../../details/values.ts'
 import { valueName } from '../../../../../i18n/index.ts'
+import { Fold } from '../../../../../ui/Fold.tsx'
 import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
@@ -19,7 +20,7 @@ import { thread, withMeasure } from './measures.ts'
 import { Profile } from './Profile.tsx'
 import { Scale, UnitChoice } from './Scale.tsx'
 
-const isRound = (feature: Recipe) =>
+export const isRound = (feature: Recipe) =>
   ofCircle.includes(textAt(feature, ['measure'])) || textAt(feature, ['shape']) === 'circle'
 
 /** See ToolKind.ringOf. */
@@ -31,7 +32,7 @@ export function ringOf(gauge: Recipe, box?: Path): Path | undefined {
 }
 
 export function CaliperSettings(props: ToolFormProps) {
-  const { path, region, result, repurpose } = props
+  const { path, region, repurpose } = props
   const { t } = useApp()
   const text = useTexts(texts)
   const gauge = [...path, 'gauge']
@@ -60,15 +61,8 @@ export function CaliperSettings(props: ToolFormProps) {
         {measure === 'distance' && <ShapeChoices {...props} />}
       </div>
       {isPair && <p className="muted">{text.featuresHint}</p>}
-      {inspects(settings) ? (
-        <Inspection {...props} />
-      ) : (
-        <>
-          {!isPair && <Search {...props} feature={gauge} />}
-          <Profile result={result} gauge={settings} />
-          <GaugeLimits gauge={gauge}>{!isPair && <Threshold feature={gauge} />}</GaugeLimits>
-        </>
-      )}
+      <GaugeLimits gauge={gauge} />
+      {inspects(settings) && <Inspection {...props} />}
     </>
   )
 }
@@ -82,7 +76,6 @@ function Inspection(props: ToolFormProps) {
   )
   return (
     <>
-      <GaugeLimits gauge={gauge} />
       {measure.endsWith('_width') && <p className="muted">{text.profileHint}</p>}
       {smallest && largest && (
         <p className="muted">{text.twoPointRange(smallest.number!, formatReading(largest))}</p>
@@ -90,12 +83,6 @@ function Inspection(props: ToolFormProps) {
       <Scale {...props} />
     </>
   )
-}
-
-function Threshold({ feature }: { feature: Path }) {
-  const { threshold } = useTexts(texts)
-  const path = [...feature, 'caliper', 'min_contrast']
-  return <NumberSetting label={threshold} path={path} placeholder="20" required />
 }
 
 /** The edit for a person's choice, which the labelled images must not change. */
@@ -114,29 +101,48 @@ function Search({ feature, follow }: ToolFormProps & { feature: Path }) {
     onChosen: (it: string) => follow(chosen([...feature, ...keys], parse(it))),
   })
   return (
-    <div className="triple caliper-search">
-      {isRound(valueAt(recipe, feature) as Recipe) ? (
+    <>
+      <div className="triple caliper-search">
+        {isRound(valueAt(recipe, feature) as Recipe) ? (
+          <NumberSetting
+            label={text.ring}
+            path={[...feature, 'caliper', 'ring']}
+            step={0.01}
+            placeholder="0"
+            required
+          />
+        ) : (
+          <ChoiceSetting
+            label={text.scan}
+            fallback="0"
+            {...choice(['direction_deg'], text.scans, Number)}
+          />
+        )}
+        <ChoiceSetting label={text.polarity} {...choice(['object'], polarities)} />
+        <ChoiceSetting
+          label={text.edge}
+          fallback="first"
+          {...choice(['caliper', 'pick'], text.picks)}
+        />
+      </div>
+      <div className="pair">
+        <ChoiceSetting
+          label={text.channel}
+          hint={text.channelHint}
+          fallback="grey"
+          {...choice(['caliper', 'channel'], text.channels)}
+        />
         <NumberSetting
-          label={text.ring}
-          path={[...feature, 'caliper', 'ring']}
-          step={0.01}
-          placeholder="0"
+          label={text.threshold}
+          path={[...feature, 'caliper', 'min_contrast']}
+          placeholder="20"
           required
         />
-      ) : (
-        <ChoiceSetting
-          label={text.scan}
-          fallback="0"
-          {...choice(['direction_deg'], text.scans, Number)}
-        />
-      )}
-      <ChoiceSetting label={text.polarity} {...choice(['object'], polarities)} />
-      <ChoiceSetting
-        label={text.edge}
-        fallback="first"
-        {...choice(['caliper', 'pick'], text.picks)}
-      />
-    </div>
+      </div>
+      <Fold title={text.calipers}>
+        <Tuning feature={feature} />
+      </Fold>
+    </>
   )
 }
 
@@ -149,30 +155,29 @@ export function AdvancedCalipers(props: ToolFormProps) {
   const hasLength = isInspecting || !measure.endsWith('angle')
   return (
     <>
-      <BurrChoice {...props} />
-      {hasLength && !isInspecting && <Scale {...props} />}
-      {hasLength && <UnitChoice {...props} />}
-      <LimitsChoice gauge={gauge} />
-      {['diameter', 'width'].includes(measure) && <TwoPoint path={[...gauge, 'two_point_px']} />}
-      <SideChoice {...props} />
-      {isInspecting && <Profile result={props.result} gauge={settings} />}
+      <Profile result={props.result} gauge={settings} />
       {ofPair.includes(measure) ? (
         features.map((key, i) => (
           <fieldset key={key}>
             <legend>{text.box(i + 1)}</legend>
             <Search {...props} feature={[...gauge, key]} />
-            <Threshold feature={[...gauge, key]} />
-            <Tuning {...props} feature={[...gauge, key]} />
           </fieldset>
         ))
       ) : (
-        <>
-          {isInspecting && <Search {...props} feature={gauge} />}
-          {isInspecting && <Threshold feature={gauge} />}
-          <Tuning {...props} feature={gauge} />
-        </>
+        <Search {...props} feature={gauge} />
       )}
-      <NumberSetting label={text.edgeCount} hint={text.edgeCountHint} path={[...gauge, 'edges']} />
+      {hasLength && !isInspecting && <Scale {...props} />}
+      {hasLength && <UnitChoice {...props} />}
+      <LimitsChoice gauge={gauge} />
+      {['diameter', 'width'].includes(measure) && <TwoPoint path={[...gauge, 'two_point_px']} />}
+      <SideChoice {...props} />
+      <BurrChoice {...props} />
+      <NumberSetting
+        label={text.edgeCount}
+        hint={text.edgeCountHint}
+        path={[...gauge, 'edges']}
+        applies={isInspecting}
+      />
       {isInspecting && <TakeAppearance {...props} />}
     </>
   )
@@ -214,7 +219,7 @@ function TwoPoint({ path }: { path: Path }) {
   )
 }
 
-function Tuning({ feature, follow }: ToolFormProps & { feature: Path }) {
+function Tuning({ feature }: { feature: Path }) {
   const text = useTexts(texts)
   const { recipe } = useEditing()
   const optional = (key: string) => ({
@@ -222,40 +227,29 @@ function Tuning({ feature, follow }: ToolFormProps & { feature: Path }) {
     keep: feature.length + 1,
     placeholder: text.automatic,
   })
-  const channel = [...feature, 'caliper', 'channel']
   return (
-    <>
-      <ChoiceSetting
-        label={text.channel}
-        hint={text.channelHint}
-        path={channel}
-        fallback="grey"
-        options={Object.entries(text.channels) as [string, string][]}
-        onChosen={(it) => follow(chosen(channel, it))}
-      />
-      <div className="pair">
-        {text.startShade.map((label, end) => (
-          <NumberSetting
-            key={label}
-            label={label}
-            path={[...feature, 'grey_outside', end]}
-            required
-          />
-        ))}
-        <InsideShade feature={feature} />
-        <NumberSetting label={text.minAgreement} {...optional('min_agreement')} />
-        <NumberSetting label={text.outlier} {...optional('outlier_px')} step={0.5} />
-        <NumberSetting label={text.caliperCount} {...optional('count')} />
-        <NumberSetting label={text.smoothing} {...optional('smoothing_px')} step={0.5} />
-        {!isRound(valueAt(recipe, feature) as Recipe) && (
-          <NumberSetting
-            label={text.direction}
-            hint={text.directionHint}
-            path={[...feature, 'direction_deg']}
-            placeholder="0"
-          />
-        )}
-      </div>
-    </>
+    <div className="pair">
+      {text.startShade.map((label, end) => (
+        <NumberSetting
+          key={label}
+          label={label}
+          path={[...feature, 'grey_outside', end]}
+          required
+        />
+      ))}
+      <InsideShade feature={feature} />
+      <NumberSetting label={text.minAgreement} {...optional('min_agreement')} />
+      <NumberSetting label={text.outlier} {...optional('outlier_px')} step={0.5} />
+      <NumberSetting label={text.caliperCount} {...optional('count')} />
+      <NumberSetting label={text.smoothing} {...optional('smoothing_px')} step={0.5} />
+      {!isRound(valueAt(recipe, feature) as Recipe) && (
+        <NumberSetting
+          label={text.direction}
+          hint={text.directionHint}
+          path={[...feature, 'direction_deg']}
+          placeholder="0"
+        />
+      )}
+    </div>
   )
 }

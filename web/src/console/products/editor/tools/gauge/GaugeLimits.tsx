@@ -1,5 +1,4 @@
 // The limits of a gauge: equal, unequal or one-sided, and those of a thread.
-import type { ReactNode } from 'react'
 import type { ToolValue } from '../../../../../wire.gen.ts'
 import { Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
@@ -10,6 +9,7 @@ import type { Side } from '../../LimitBar.tsx'
 import { isMapping, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
+import { inspects } from './measures.ts'
 
 /** Removes the floating-point error from a sum of decimal numbers. */
 const exact = (sum: number) => Number(sum.toFixed(8))
@@ -77,20 +77,20 @@ function useGauge(gauge: Path) {
     unit,
     ownUnit: textAt(recipe, [...gauge, 'measure']).endsWith('angle') ? '°' : unit,
     isEqual: hasTolerance(recipe, gauge),
+    findsBurrs: inspects(valueAt(recipe, gauge) as Recipe),
     hasThread: isMapping(valueAt(recipe, [...gauge, 'thread'])),
     setting: (...keys: string[]) => ({ path: [...gauge, ...keys], step: 0.001 }),
   }
 }
 
-/** The children, if any, take the place of the limit for burrs. */
-export function GaugeLimits({ gauge, children }: { gauge: Path; children?: ReactNode }) {
+export function GaugeLimits({ gauge }: { gauge: Path }) {
   const text = useTexts(texts)
   const { noLimit } = useTexts(editorTexts)
-  const { unit, ownUnit, isEqual, hasThread, setting } = useGauge(gauge)
+  const { unit, ownUnit, isEqual, findsBurrs, hasThread, setting } = useGauge(gauge)
   const ofThread = (key: string) => ({ ...setting('thread', key), required: true })
   return (
     <>
-      <div className="triple">
+      <div className={findsBurrs ? 'triple' : 'pair'}>
         {isEqual ? (
           <>
             <NumberSetting label={text.nominal(ownUnit)} {...setting('nominal')} required />
@@ -102,7 +102,7 @@ export function GaugeLimits({ gauge, children }: { gauge: Path; children?: React
             <NumberSetting label={text.max(ownUnit)} {...setting('max')} placeholder={noLimit} />
           </>
         )}
-        {children ?? (
+        {findsBurrs && (
           <NumberSetting label={text.maxDeviation(unit)} {...setting('max_deviation')} required />
         )}
       </div>

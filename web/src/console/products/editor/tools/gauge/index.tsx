@@ -3,7 +3,7 @@ import { isOutside } from '../../../../../details/values.ts'
 import { Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { AdvancedCalipers, CaliperSettings, ringOf } from './Calipers.tsx'
+import { AdvancedCalipers, CaliperSettings, isRound, ringOf } from './Calipers.tsx'
 import { features } from './Features.tsx'
 import { greyPaths } from './GaugeAppearance.tsx'
 import { setLimit } from './GaugeLimits.tsx'
@@ -51,6 +51,7 @@ export default {
   margin: 0.1,
   Form: unlessOutdated(CaliperSettings),
   ringOf,
+  outlines: (gauge) => (isRound(gauge) ? ['circle', 'polygon'] : ['polygon']),
   notVerified: (gauge, language) => (inspects(gauge) ? undefined : texts[language].noBurrs),
   boxes: (language) =>
     features.map((key, i) => ({ path: [key, 'box'], label: texts[language].box(i + 1) })),
@@ -71,10 +72,11 @@ export default {
   },
   setLimit,
   texts,
-  cards: [
+  checks: [
     {
       name: 'level',
-      order: 16,
+      card: 'size',
+      order: 30,
       picture: {
         part: 'M32,30h32v22h-32z',
         ink: 'M42,4v8l-10,10v30h32v-30l-10,-10v-8',
@@ -83,7 +85,8 @@ export default {
     },
     {
       name: 'edge',
-      order: 17,
+      card: 'size',
+      order: 31,
       picture: {
         part: 'M46,10h36v36h-36z',
         found: 'M46,4v48M24,28h16M36,24l4,4l-4,4',
@@ -91,7 +94,8 @@ export default {
     },
     {
       name: 'circle',
-      order: 18,
+      card: 'size',
+      order: 32,
       isRound: true,
       picture: {
         part: disc(48, 28, 25),
@@ -100,7 +104,8 @@ export default {
     },
     {
       name: 'dimension',
-      order: 20,
+      card: 'size',
+      order: 33,
       picture: {
         part: disc(48, 28, 23) + disc(48, 28, 12),
         found: 'M25,16v24M71,16v24M26,28h44M31,24l-5,4l5,4M65,24l5,4l-5,4',

@@ -234,15 +234,17 @@ export default {
     return [{ name: 'score', number: Number(score.toFixed(3)), max, unit: '', text: '' }]
   },
   texts,
-  cards: [
+  checks: [
     {
       name: 'surface',
+      card: 'defects',
       order: 10,
       picture: { part: plate, ink: 'M48,20l6,7l-2,3l8,7', fault: 'M42,15h24v27h-24z' },
     },
     {
       name: 'model',
-      order: 80,
+      card: 'defects',
+      order: 12,
       picture: {
         found: 'M24,18L48,10L72,28L48,46L24,38L48,28L24,18L48,46M24,38L48,10M48,28H72',
         part:

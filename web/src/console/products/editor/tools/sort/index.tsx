@@ -88,10 +88,11 @@ export default {
   name: 'sort',
   Form: SortSettings,
   texts,
-  cards: [
+  checks: [
     {
       name: 'kind',
-      order: 15,
+      card: 'kind',
+      order: 20,
       takesWholeImage: true,
       picture: {
         part: `${disc(18, 28, 11)}M38,18h20v20h-20zM67,39l11,-22l11,22z`,

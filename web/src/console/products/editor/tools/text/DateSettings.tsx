@@ -113,24 +113,39 @@ function DateRules({ path }: { path: Path }) {
 /** The settings that must equal those of the printer. */
 export function CoderSettings({ path }: { path: Path }) {
   const text = useTexts(texts)
-  if (!useDates(path).hasDate) return null
+  const { recipe } = useEditing()
+  const { hasDate, hasSecond } = useDates(path)
+  if (!hasDate) return null
+  const dates = hasSecond ? [path, [...path, 'date2']] : [path]
+  const followsClock = dates.some((at) => textAt(recipe, [...at, 'date_from']) !== 'job_order')
+  const mayMeetShortMonth = dates.some(
+    (at) =>
+      Number(textAt(recipe, [...at, 'offset_months'])) && !textAt(recipe, [...at, 'round_to']),
+  )
   return (
     <>
       <DateRules path={path} />
       <div className="pair">
-        <TextSetting label={text.dayBegins} path={[...path, 'day_begins']} placeholder="00:00" />
+        <TextSetting
+          label={text.dayBegins}
+          path={[...path, 'day_begins']}
+          placeholder="00:00"
+          applies={followsClock}
+        />
         <NumberSetting
           label={text.midnight}
           path={[...path, 'midnight_minutes']}
           placeholder="10"
+          applies={followsClock}
         />
       </div>
-      <p className="muted">{text.dayBeginsHint}</p>
+      {followsClock && <p className="muted">{text.dayBeginsHint}</p>}
       <ChoiceSetting
         label={text.shortMonth}
         path={[...path, 'short_month']}
         fallback="last_day"
         options={Object.entries(text.shortMonths)}
+        applies={mayMeetShortMonth}
       />
     </>
   )

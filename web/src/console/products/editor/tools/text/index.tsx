@@ -66,11 +66,13 @@ export default {
     ),
   notVerified: (settings, language) =>
     settings.verify_signs ? texts[language].notVerifiedWithSigns : undefined,
+  outlines: () => [],
   texts,
-  cards: [
+  checks: [
     {
       name: 'print',
-      order: 60,
+      card: 'marking',
+      order: 71,
       picture: {
         part: plate,
         ink: 'M26,22v12h7M38,22h7v12h-7zM49,22h8M53,22v12M64,22h7l-5,12',

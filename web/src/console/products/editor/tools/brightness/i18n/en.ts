@@ -1,5 +1,5 @@
 export const en = {
-  cards: {
+  checks: {
     presence: {
       title: 'Presence',
       example: 'A cap, a screw or a label is there',

@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     presence: {
       title: '有无',
       example: '盖子、螺钉或标签是否在位',

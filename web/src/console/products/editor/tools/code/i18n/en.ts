@@ -1,5 +1,5 @@
 export const en = {
-  cards: {
+  checks: {
     code: {
       title: 'A code',
       example: 'Data Matrix, QR or barcode',

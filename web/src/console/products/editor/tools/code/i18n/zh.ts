@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     code: {
       title: '读码',
       example: 'Data Matrix、QR 或条码',

@@ -1,7 +1,7 @@
 export const en = {
-  cards: {
+  checks: {
     colour: {
-      title: 'Colour',
+      title: 'Shade of a colour',
       example: 'The same as on the good part',
       where: 'Drag a box within the coloured area, away from reflections.',
     },

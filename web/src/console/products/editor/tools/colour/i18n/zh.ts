@@ -1,9 +1,9 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     colour: {
-      title: '颜色',
+      title: '色差',
       example: '与良品的颜色一致',
       where: '请在有颜色的部位内拖出方框，并避开反光。',
     },

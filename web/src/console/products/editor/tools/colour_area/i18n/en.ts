@@ -1,5 +1,5 @@
 export const en = {
-  cards: {
+  checks: {
     area: {
       title: 'Area of a colour',
       example: 'A cap, a label, glue or grease',

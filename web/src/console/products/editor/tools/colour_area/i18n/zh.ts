@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     area: {
       title: '色块面积',
       example: '瓶盖、标签、胶水或油脂',

@@ -1,8 +1,8 @@
 export const en = {
-  cards: {
+  checks: {
     count: {
-      title: 'A count',
-      example: 'Tablets, pins or holes',
+      title: 'Count by contrast',
+      example: 'Tablets, pins or holes on a plain background',
       where: 'Drag a box around the objects, with some background on every side.',
     },
     contrast: {

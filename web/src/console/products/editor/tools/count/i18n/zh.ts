@@ -1,10 +1,10 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     count: {
-      title: '数量',
-      example: '药片、针脚或孔',
+      title: '按对比度计数',
+      example: '纯色背景上的药片、针脚或孔',
       where: '请在物体周围拖出方框，四周都留出一些背景。',
     },
     contrast: {

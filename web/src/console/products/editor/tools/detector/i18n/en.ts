@@ -1,7 +1,7 @@
 import { byValue, count } from '../../../../../../i18n/helpers.ts'
 
 export const en = {
-  cards: {
+  checks: {
     objects: {
       title: 'Several parts in one image',
       example: 'Loose parts on a belt, each checked on its own',
@@ -9,7 +9,7 @@ export const en = {
     },
     parts: {
       title: 'Count by example',
-      example: 'Parts that touch, or of several kinds',
+      example: 'Parts that touch or differ, or a busy background',
       where: 'Drag a box around the area in which the parts lie.',
     },
     defects: {

@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     objects: {
       title: '一张图像中有多个工件',
       example: '传送带上的散件，逐个检查',
@@ -9,7 +9,7 @@ export const zh: typeof en = {
     },
     parts: {
       title: '按示例计数',
-      example: '相互接触或种类不同的工件',
+      example: '相互接触或种类不同的工件，或杂乱的背景',
       where: '请在工件所在的范围周围拖出方框。',
     },
     defects: {

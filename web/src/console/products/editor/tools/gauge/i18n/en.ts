@@ -1,7 +1,7 @@
 import { byValue } from '../../../../../../i18n/helpers.ts'
 
 export const en = {
-  cards: {
+  checks: {
     level: {
       title: 'A level',
       example: 'Height or angle of a liquid, or of a label’s top',
@@ -28,7 +28,7 @@ export const en = {
     },
   },
   notVerified: 'This check does not verify the surface, or any edge that is not drawn.',
-  noBurrs: 'This check only measures. It does not look for burrs or chips.',
+  noBurrs: 'This check does not look for burrs or chips.',
   scan: 'Search',
   scans: { 0: 'Right', 90: 'Down', 180: 'Left', 270: 'Up' },
   polarity: 'Edge from',
@@ -50,6 +50,7 @@ export const en = {
   startShade: ['Grey at the start, from', 'Grey at the start, to'],
   minAgreement: 'Calipers that must agree, %',
   outlier: 'They agree within, px',
+  calipers: 'Calipers',
   caliperCount: 'Number of calipers',
   smoothing: 'Smoothing, px',
   automatic: 'Automatic',

@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     level: {
       title: '液位',
       example: '液面或标签上沿的高度或角度',
@@ -24,7 +24,7 @@ export const zh: typeof en = {
     },
   },
   notVerified: '此检查项不校验表面，也不校验未标出的边缘。',
-  noBurrs: '此检查项只做测量，不检查毛刺或缺口。',
+  noBurrs: '此检查项不检查毛刺或缺口。',
   scan: '搜索方向',
   scans: { 0: '向右', 90: '向下', 180: '向左', 270: '向上' },
   polarity: '边缘极性',
@@ -45,6 +45,7 @@ export const zh: typeof en = {
   startShade: ['起点灰度下限', '起点灰度上限'],
   minAgreement: '卡尺一致率下限（%）',
   outlier: '一致的最大距离（px）',
+  calipers: '卡尺',
   caliperCount: '卡尺数量',
   smoothing: '平滑（px）',
   automatic: '自动',

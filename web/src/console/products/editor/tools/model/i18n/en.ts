@@ -1,7 +1,7 @@
 import { byValue } from '../../../../../../i18n/helpers.ts'
 
 export const en = {
-  cards: {
+  checks: {
     surface: {
       title: 'Surface defects',
       example: 'Scratches, dents and stains',

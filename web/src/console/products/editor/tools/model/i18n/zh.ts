@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     surface: {
       title: '表面缺陷',
       example: '划痕、凹坑和污渍',

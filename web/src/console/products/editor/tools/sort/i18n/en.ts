@@ -1,5 +1,5 @@
 export const en = {
-  cards: {
+  checks: {
     kind: {
       title: 'Which kind is it?',
       example: 'A variant, a direction or a known fault',

@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     kind: {
       title: '这是哪一种？',
       example: '型号、方向或已知缺陷',

@@ -1,5 +1,5 @@
 export const en = {
-  cards: {
+  checks: {
     print: {
       title: 'Print',
       example: 'A date, a lot or a fixed text',
@@ -61,7 +61,6 @@ export const en = {
   direction: 'Reads',
   directions: ['To the right', 'Down', 'Upside down', 'Up'],
   passAt: 'Minimum match',
-  notInstalled: 'Must be installed first',
   needsModel: 'Reading print needs the text model, which is not installed yet.',
   modelDir: 'Folder of the text model, on each node',
   limitations: 'Not verified: other punctuation, O against 0, I against 1, and print quality.',

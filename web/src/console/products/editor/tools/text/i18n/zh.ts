@@ -1,7 +1,7 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  cards: {
+  checks: {
     print: { title: '印字', example: '日期、批号或固定文字', where: '请紧贴一行印字拖出方框。' },
   },
   notVerified: '此检查项不校验印字质量、O 与 0、I 与 1 以及标点：1.5 会被当作 15 而合格。',
@@ -51,7 +51,6 @@ export const zh: typeof en = {
   direction: '阅读方向',
   directions: ['向右', '向下', '倒置', '向上'],
   passAt: '合格阈值',
-  notInstalled: '需要先安装',
   needsModel: '读取印字需要文字模型，该模型尚未安装。',
   modelDir: '各节点上文字模型的文件夹',
   limitations: '不校验：其他标点、O 与 0、I 与 1，以及印字质量。',

@@ -11,6 +11,7 @@ import { addImageLimits } from './imageLimits.ts'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
 import { keysAt, listAt, millisecondsOf, modelOf, textAt, toolsOf } from './recipe.ts'
+import { valueAt } from './yamlEdit.ts'
 
 const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
 
@@ -18,7 +19,7 @@ const YamlEditor = lazy(async () => ({
   default: (await import('../../ui/YamlEditor.tsx')).YamlEditor,
 }))
 
-export function Advanced() {
+export function GeneralTab() {
   const text = useTexts(texts)
   const { edit, isYaml, readOnly, problems, changeText } = useEditing()
   const [showsText, setShowsText] = useState(false)
@@ -27,13 +28,10 @@ export function Advanced() {
     <>
       <div className="button-row">
         <button
-          className="tool-button"
-          aria-pressed={!showsText}
-          onClick={() => setShowsText(false)}
+          className="button-secondary"
+          aria-pressed={showsText}
+          onClick={() => setShowsText(!showsText)}
         >
-          {text.limits}
-        </button>
-        <button className="tool-button" aria-pressed={showsText} onClick={() => setShowsText(true)}>
           {text.yaml}
         </button>
       </div>
@@ -132,6 +130,7 @@ function Limits() {
             label={text.maxDefects}
             path={['max_defects']}
             placeholder={text.noLimit}
+            applies={hasModel}
           />
           {keysAt(recipe, ['px_per_mm']).length === 0 && (
             <NumberSetting
@@ -141,21 +140,19 @@ function Limits() {
               before={(yaml) => setScaleOrigin(yaml, ['px_per_mm'], template.origin)}
             />
           )}
-          {keysAt(recipe, ['tools']).length > 0 && (
-            <TextSetting
-              label={text.calibration}
-              hint={text.calibrationHint}
-              path={['calibration']}
-            />
-          )}
-          {(hasModel || recipe.spot_check !== undefined) && (
-            <ChoiceSetting
-              label={text.spotCheck}
-              path={['spot_check']}
-              fallback="none"
-              options={Object.entries(text.shares)}
-            />
-          )}
+          <TextSetting
+            label={text.calibration}
+            hint={text.calibrationHint}
+            path={['calibration']}
+            applies={toolsOf(recipe).some((tool) => valueAt(recipe, ['tools', tool, 'gauge']))}
+          />
+          <ChoiceSetting
+            label={text.spotCheck}
+            path={['spot_check']}
+            fallback="none"
+            options={Object.entries(text.shares)}
+            applies={hasModel}
+          />
           <ChoiceSetting
             label={text.keep}
             path={['keep', 'pass']}
@@ -163,7 +160,11 @@ function Limits() {
             options={[...Object.entries(text.shares), ['1MB/s', text.keepRate]]}
           />
         </div>
-        <FlagSetting label={text.keepReduced} path={['keep', 'reduced']} />
+        <FlagSetting
+          label={text.keepReduced}
+          path={['keep', 'reduced']}
+          applies={textAt(recipe, ['keep', 'pass']) !== 'all'}
+        />
       </Card>
       <Card title={text.plc}>
         <div className="pair">
