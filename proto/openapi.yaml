@@ -14476,6 +14476,9 @@ components:
         defective:
           type: boolean
           description: The images of which neither a folder's name nor an annotation says anything are bad, instead of good.
+        assumeNothing:
+          type: boolean
+          description: Assume no label. If the folders do not say what each image shows, the response is empty.
     LabelFoldersResponse:
       type: object
       properties:
@@ -20590,6 +20593,9 @@ components:
         serial:
           type: string
           description: The serial of the part that all these images show.
+        keepUses:
+          type: boolean
+          description: A file gets no use if it shows the same part as a labelled test image of the recipe, in any of its sets. Without this, adding such a file for teaching also moves that test image to teaching.
     TestIoModuleRequest:
       type: object
       properties:
@@ -21306,7 +21312,7 @@ components:
           allOf:
             - $ref: '#/components/schemas/Truth'
         use:
-          description: The new use, which also applies to the other images of the same parts. By default, the use stays.
+          description: The new use, which also applies to the other images of the same parts. By default, the use stays. A file that gets its first label is not moved to teaching if it shows the same part as a labelled test image.
           allOf:
             - $ref: '#/components/schemas/ImageUse'
         setBoxes:

@@ -6468,6 +6468,8 @@ export interface components {
             files?: components["schemas"]["FolderFile"][];
             /** @description The images of which neither a folder's name nor an annotation says anything are bad, instead of good. */
             defective?: boolean;
+            /** @description Assume no label. If the folders do not say what each image shows, the response is empty. */
+            assumeNothing?: boolean;
         };
         LabelFoldersResponse: {
             /** @description The images for teaching. Each one's path is that of the request. */
@@ -9884,6 +9886,8 @@ export interface components {
             next?: string[];
             /** @description The serial of the part that all these images show. */
             serial?: string;
+            /** @description A file gets no use if it shows the same part as a labelled test image of the recipe, in any of its sets. Without this, adding such a file for teaching also moves that test image to teaching. */
+            keepUses?: boolean;
         };
         TestIoModuleRequest: {
             line?: string;
@@ -10274,7 +10278,7 @@ export interface components {
             items?: string[];
             /** @description The new label, GOOD or DEFECTIVE. By default, the label stays. */
             truth?: components["schemas"]["Truth"];
-            /** @description The new use, which also applies to the other images of the same parts. By default, the use stays. */
+            /** @description The new use, which also applies to the other images of the same parts. By default, the use stays. A file that gets its first label is not moved to teaching if it shows the same part as a labelled test image. */
             use?: components["schemas"]["ImageUse"];
             /** @description Whether to replace each image's boxes with `boxes`. */
             setBoxes?: boolean;

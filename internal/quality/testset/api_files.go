@@ -60,11 +60,12 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 	}
 	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
-	var use, serial string
+	var use, serial, keepUses string
 	var labelled bool
 	next := &assayv1.LabelledFile{}
 	texts := map[string]*string{
 		"use":       &use,
+		"keep_uses": &keepUses,
 		"serial":    &serial,
 		"view":      &h.View,
 		"reference": &h.Reference,
@@ -84,6 +85,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 			for i := range upload.Files {
 				upload.Files[i].Serial = serial
 			}
+			h.KeepUses = keepUses == "true"
 			return s.addFiles(r.Context(), h, use, upload)
 		case err != nil:
 			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
@@ -102,7 +104,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 		default:
 			err = fmt.Errorf(
 				"%w: field %.40q: use good, defect or unlabelled for files, "+
-					"next before a file, and use, serial, view, reference, by, reason once",
+					"next before a file, and use, keep_uses, serial, view, reference, by, reason once",
 				inspection.ErrInvalid,
 				part.FormName(),
 			)
@@ -155,6 +157,7 @@ func (s handlers) addFiles(
 	c, err := testSetChange(ctx, h, 0)
 	c.Use = inspection.ImageUse(use)
 	c.Unlabelled = h.GetUnlabelled()
+	c.KeepUses = h.GetKeepUses()
 	if c.Use != inspection.UseTeaching &&
 		!s.accompaniesTeaching(ctx, c) { // A new product's images come before its recipe.
 		err = errors.Join(err, s.checkRecipeOrDraft(ctx, c.Set))

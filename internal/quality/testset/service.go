@@ -219,6 +219,9 @@ func (s *Service) AddFiles(
 	}
 	// Sort defective items first, so that the defective label wins if an image was uploaded with both labels.
 	slices.SortStableFunc(items, func(a, b inspection.TestItem) int { return cmp.Compare(a.Kind, b.Kind) })
+	if err := s.keepUses(ctx, c, items); err != nil {
+		return Addition{}, err
+	}
 	sum, err := s.store.AddTestFiles(ctx, c, items)
 	if err != nil {
 		return sum, err
@@ -227,18 +230,18 @@ func (s *Service) AddFiles(
 	sum.Rejected = append(unreadable, sum.Rejected...)
 	var stored []inspection.TestItem
 	sum.Set, stored, err = s.store.TestSet(ctx, c.Set, nil)
-	sum.OtherUse = withOtherUse(items, stored)
+	sum.OtherUse = withOtherUse(items, stored, c.Use)
 	return sum, err
 }
 
-// withOtherUse returns the names of the added items that did not get the use that they asked for.
-func withOtherUse(added, stored []inspection.TestItem) (names []string) {
+// withOtherUse returns the names of the added items that did not get the use that was asked for.
+func withOtherUse(added, stored []inspection.TestItem, asked inspection.ImageUse) (names []string) {
 	uses := map[string]inspection.ImageUse{}
 	for _, it := range stored {
 		uses[it.ID] = it.Use
 	}
 	for _, it := range added {
-		if it.Use != "" && uses[it.ID] != it.Use {
+		if asked != "" && uses[it.ID] != asked {
 			names = append(names, it.Name())
 		}
 	}

@@ -168,7 +168,11 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 	if err != nil {
 		return out, err
 	}
-	moved := movedItems(items, ids, u.Use)
+	moving, err := s.withoutTestCopies(ctx, c.Set, items, ids, u)
+	if err != nil {
+		return out, err
+	}
+	moved := movedItems(items, moving, u.Use)
 	if err := s.store.findExcluded(ctx, &c, func(items itemsByID) { u.preview(items, ids, moved) }); err != nil {
 		return out, err
 	}

@@ -97,6 +97,9 @@ type Change struct {
 	By, Reason string
 	Use        inspection.ImageUse // the use of the files that Service.AddFiles adds
 	Unlabelled bool                // Unlabelled makes Service.AddFiles add the files without a label.
+	// KeepUses makes Service.AddFiles give no use to a file that shows the same part as a test image. That test image
+	// would otherwise get the use teaching too.
+	KeepUses bool
 
 	// decisions has the IDs of the imported items that stay operators' decisions, instead of being pinned.
 	decisions map[string]bool

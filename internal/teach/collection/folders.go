@@ -57,11 +57,17 @@ func (s handlers) LabelFolders(
 		roots[root] = true
 	}
 	req := layout.Request{Paths: slices.Sorted(maps.Keys(roots)), Recursive: true, Assume: layout.AssumeGood}
-	if r.GetDefective() {
+	switch {
+	case r.GetAssumeNothing():
+		req.Assume = layout.AssumeNothing
+	case r.GetDefective():
 		req.Assume = layout.AssumeBad
 	}
 	set, err := layout.Label(src, req)
 	if _, isUnlabelled := errors.AsType[*layout.UnlabelledError](err); isUnlabelled {
+		if r.GetAssumeNothing() {
+			return &assayv1.LabelFoldersResponse{}, nil
+		}
 		return nil, fmt.Errorf("%w: %s: add the good and the bad images separately, or name the folders good and bad",
 			inspection.ErrInvalid, err.Error())
 	}

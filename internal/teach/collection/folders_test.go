@@ -45,3 +45,16 @@ func TestLabelFoldersReadsPackedMasksWithinTheNodesLimits(t *testing.T) {
 		t.Errorf("a path that leads out of the folder: got %v, want a refusal", err)
 	}
 }
+
+func TestLabelFoldersCanAssumeNothing(t *testing.T) {
+	h := handlers{Host: &api.Host{Env: &api.Env{}}}
+	for folder, want := range map[string]int{"good": 1, "monday": 0} {
+		got, err := h.LabelFolders(t.Context(), &assayv1.LabelFoldersRequest{
+			Files:         []*assayv1.FolderFile{{Path: folder + "/0.png"}},
+			AssumeNothing: true,
+		})
+		if err != nil || len(got.GetImages()) != want {
+			t.Errorf("the folder %s: got %v and %v, want %d labelled images", folder, got, err, want)
+		}
+	}
+}

@@ -2640,7 +2640,9 @@ type LabelFoldersRequest struct {
 	// At most 20,000 files.
 	Files []*FolderFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
 	// The images of which neither a folder's name nor an annotation says anything are bad, instead of good.
-	Defective     bool `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
+	Defective bool `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
+	// Assume no label. If the folders do not say what each image shows, the response is empty.
+	AssumeNothing bool `protobuf:"varint,3,opt,name=assume_nothing,json=assumeNothing,proto3" json:"assume_nothing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2685,6 +2687,13 @@ func (x *LabelFoldersRequest) GetFiles() []*FolderFile {
 func (x *LabelFoldersRequest) GetDefective() bool {
 	if x != nil {
 		return x.Defective
+	}
+	return false
+}
+
+func (x *LabelFoldersRequest) GetAssumeNothing() bool {
+	if x != nil {
+		return x.AssumeNothing
 	}
 	return false
 }
@@ -3072,10 +3081,11 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04next\x18\x02 \x01(\x05R\x04next\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\"\x17\n" +
-	"\x15CollectImagesResponse\"_\n" +
+	"\x15CollectImagesResponse\"\x86\x01\n" +
 	"\x13LabelFoldersRequest\x12*\n" +
 	"\x05files\x18\x01 \x03(\v2\x14.assay.v1.FolderFileR\x05files\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\bR\tdefective\"b\n" +
+	"\tdefective\x18\x02 \x01(\bR\tdefective\x12%\n" +
+	"\x0eassume_nothing\x18\x03 \x01(\bR\rassumeNothing\"b\n" +
 	"\n" +
 	"FolderFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +

@@ -1387,7 +1387,10 @@ type TestFilesHeader struct {
 	// Images for teaching are accepted even if the product does not exist yet.
 	Use ImageUse `protobuf:"varint,6,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
 	// Add the files without a label, so that they count for nothing until they get one.
-	Unlabelled    bool `protobuf:"varint,7,opt,name=unlabelled,proto3" json:"unlabelled,omitempty"`
+	Unlabelled bool `protobuf:"varint,7,opt,name=unlabelled,proto3" json:"unlabelled,omitempty"`
+	// A file gets no use if it shows the same part as a labelled test image of the recipe, in any of its sets. Without
+	// this, adding such a file for teaching also moves that test image to teaching.
+	KeepUses      bool `protobuf:"varint,8,opt,name=keep_uses,json=keepUses,proto3" json:"keep_uses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1467,6 +1470,13 @@ func (x *TestFilesHeader) GetUse() ImageUse {
 func (x *TestFilesHeader) GetUnlabelled() bool {
 	if x != nil {
 		return x.Unlabelled
+	}
+	return false
+}
+
+func (x *TestFilesHeader) GetKeepUses() bool {
+	if x != nil {
+		return x.KeepUses
 	}
 	return false
 }
@@ -1741,7 +1751,8 @@ type UpdateTestItemsRequest struct {
 	Items []string `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
 	// The new label, GOOD or DEFECTIVE. By default, the label stays.
 	Truth Truth `protobuf:"varint,3,opt,name=truth,proto3,enum=assay.v1.Truth" json:"truth,omitempty"`
-	// The new use, which also applies to the other images of the same parts. By default, the use stays.
+	// The new use, which also applies to the other images of the same parts. By default, the use stays. A file that gets
+	// its first label is not moved to teaching if it shows the same part as a labelled test image.
 	Use ImageUse `protobuf:"varint,4,opt,name=use,proto3,enum=assay.v1.ImageUse" json:"use,omitempty"`
 	// Whether to replace each image's boxes with `boxes`.
 	SetBoxes bool `protobuf:"varint,5,opt,name=set_boxes,json=setBoxes,proto3" json:"set_boxes,omitempty"`
@@ -2065,7 +2076,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x19.assay.v1.TestFilesHeaderH\x00R\x06header\x12,\n" +
 	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
 	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\"\xc5\x01\n" +
+	"\amessage\"\xe2\x01\n" +
 	"\x0fTestFilesHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x1c\n" +
@@ -2075,7 +2086,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x03use\x18\x06 \x01(\x0e2\x12.assay.v1.ImageUseR\x03use\x12\x1e\n" +
 	"\n" +
 	"unlabelled\x18\a \x01(\bR\n" +
-	"unlabelled\"M\n" +
+	"unlabelled\x12\x1b\n" +
+	"\tkeep_uses\x18\b \x01(\bR\bkeepUses\"M\n" +
 	"\x14AddTestFilesResponse\x125\n" +
 	"\baddition\x18\x01 \x01(\v2\x19.assay.v1.TestSetAdditionR\baddition\"j\n" +
 	"\x16RemoveTestItemsRequest\x12\x12\n" +
