@@ -71,9 +71,9 @@ test('cola bottles are sorted within 25 clicks of an empty node', async ({
   })
   const taught = names.flatMap((name) => filesIn(node.path('cola', name))).length
   const job = await Journey.start(page, node.url)
-  await beginProduct(page, 'cola', filesIn(node.path('cola/Normal'))[0], /^Which kind/)
+  await page.getByLabel('Folder of good parts').setInputFiles(node.path('cola'))
+  await review.button(/^Which kind/).click()
   await review.button('Use the whole image').click()
-  await addFolders(review, node.path('cola'))
   await teach(review)
   process.stdout.write(
     `${await dialog(page)

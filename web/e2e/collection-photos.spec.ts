@@ -72,7 +72,7 @@ async function teachFirst(review: ReviewPage, name: string, good: string[]) {
   const { page } = review
   await beginProduct(page, name, good[0], /^Surface/)
   await page.getByLabel('Images of good parts').setInputFiles(good.slice(1))
-  await expect(page.getByText(`${good.length} of ${good.length} chosen`)).toBeVisible()
+  await expect(page.getByText(`${good.length} good, 0 bad`)).toBeVisible()
   await chooseGrade(review, 'fine')
   await review.button('Teach').click()
   await expect(review.button('Create and test')).toBeEnabled(long)
@@ -194,8 +194,8 @@ test('commutators are taught, tested, improved, run and learned', async ({
 
   const first = await test.step('teach, add the test images, and see the mistakes', async () => {
     await teachFirst(review, 'commutator', photos('commutator/train/good'))
-    await addImages(page, 'Good images for testing', photos('commutator/test/good'))
-    await addImages(page, 'Bad images for testing', photos('commutator/test/defect'))
+    await addImages(page, 'good', 'testing', photos('commutator/test/good'))
+    await addImages(page, 'bad', 'testing', photos('commutator/test/defect'))
     await look(review, 'testing')
     const mistakes = await mistakesIn(page, 'Test result')
     await expect(tilesOf(page, 'Mistakes').first()).toBeInViewport()
@@ -214,7 +214,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
 
   let share = ''
   const dragged = await test.step('add bad parts, teach again, drag, and release', async () => {
-    await addImages(page, 'Bad images for teaching', photos('commutator/train/defect'))
+    await addImages(page, 'bad', 'teaching', photos('commutator/train/defect'))
     await expect(page.getByText('Also a test image')).toContainText('001.jpg')
     await job.uncounted(() => markCracks(review))
     await teachAgain(review)

@@ -47,8 +47,8 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   await submit(review, 'Create and test')
 
   await test.step('a wrong label is the first mistake', async () => {
-    await addImages(page, 'Good images for testing', [mislabelled])
-    await addImages(page, 'Bad images for testing', bad)
+    await addImages(page, 'good', 'testing', [mislabelled])
+    await addImages(page, 'bad', 'testing', bad)
     await expectTested(review, 14)
     await expect(countsOf(page, 'Test result')).toHaveText(['1 of 1', '0 of 3'])
     const mistake = tilesOf(page, 'Mistakes').first()
@@ -88,8 +88,9 @@ test('images are tested, relabelled, collected and taught on one tab', async ({
   })
 
   await test.step('a test image is taught only once it is moved, with a reason', async () => {
-    await addImages(page, 'Bad images for teaching', [bad[0]])
-    await expect(page.getByText('Also a test image')).toContainText(basename(bad[0]))
+    await addImages(page, 'bad', 'teaching', [bad[0]])
+    await expect(page.getByText('they keep their use')).toContainText(basename(bad[0]))
+    await review.button('Close the note').click()
     await review.button('Bad 4').click()
     for (const file of bad.slice(0, 2)) await page.getByLabel(`Select ${basename(file)}`).check()
     await review.button('Use for teaching').click()

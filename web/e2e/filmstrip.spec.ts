@@ -1,11 +1,21 @@
 // The filmstrip shows the product's collection, so one upload serves the editor, the test and teaching.
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import type { Page } from '@playwright/test'
-import { auditConsole } from './support/audit.ts'
-import { countsOf, expectTested, long } from './support/collection.ts'
-import { addCheck, expectVerdict, field, panel, placeOf, tryFiles } from './support/editor.ts'
+import type { GetTestSetResponse } from '../src/wire.gen.ts'
+import { audit, auditConsole } from './support/audit.ts'
+import { addImages, countsOf, expectTested, long } from './support/collection.ts'
+import {
+  addCheck,
+  expectVerdict,
+  field,
+  panel,
+  placeOf,
+  shareOfWindow,
+  tryFiles,
+} from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
-import { beginProduct, openTab, saveAndRelease } from './support/journey.ts'
+import { beginProduct, chooseCheck, openTab, saveAndRelease } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
 import { chooseGrade } from './support/teaching.ts'
 
@@ -67,7 +77,9 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await expectVerdict(page, 'PASS')
     await tryFiles(page, good)
     await review.button('Label as good').click()
-    await expect(sample('good-1.ppm').locator('canvas')).toHaveJSProperty('width', 128)
+    await expect(review.button(/^Label as/), 'nothing stays selected').toHaveCount(0)
+    await expect(sample('good-2.jpg').locator('.badge')).toHaveText(['Good'])
+    await expect(sample('good-1.ppm').locator('canvas')).toHaveJSProperty('width', 192)
     await tryFiles(page, unlabelled)
     await saveAndRelease(page)
     await openTab(page, 'Images')
@@ -105,7 +117,18 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await review.button('Cancel').click()
   })
 
-  await test.step('teaching takes the good ones', async () => {
+  await test.step('teaching takes the labelled ones, unless they are reserved', async () => {
+    const usesOfBad = async () => {
+      const { items } = await node.get<GetTestSetResponse>('v1/testsets/lid')
+      return [...new Set(items.filter((it) => it.file.startsWith('bad')).map((it) => it.use))]
+    }
+    expect(await usesOfBad()).toEqual(['IMAGE_USE_TEACHING'])
+    await review.button('Show all 12').click()
+    await sample('bad-0').click()
+    await sample('bad-4').click({ modifiers: ['Shift'] })
+    await review.button('Reserve for testing').click()
+    await expect.poll(usesOfBad).toEqual(['IMAGE_USE_TESTING'])
+    await review.button('Close the grid').click()
     await addCheck(review, /^Surface/, size, [40, 40, 440, 440])
     await expect(panel(page).getByRole('combobox', { name: 'Model' })).not.toContainText(
       /pcb-pair|steel/,
@@ -113,7 +136,7 @@ test('images are uploaded once, and serve the editor, the test and teaching', as
     await review.button('Teach').click()
     await chooseGrade(review, 'fast')
     await page.getByLabel('Seconds from one part').fill('60')
-    await review.button('Use for teaching').click()
+    await expect(review.dialog).toContainText('6 good, 0 bad')
     await review.dialog.getByRole('button', { name: 'Teach', exact: true }).click()
     await expect(review.dialog).toContainText(/false calls \d of 6/i, long)
     await review.button('Done').click()
@@ -226,6 +249,22 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
   await review.navigate('products')
   await expect(tile).toContainText(released)
 
+  await test.step('a test image of a command keeps its use if it is added again', async () => {
+    await tile.click()
+    await openTab(page, 'Images')
+    saveGrey(110, 'new.pgm')
+    await addImages(page, 'good', 'teaching', [
+      node.path('lamps/good/grey-100.pgm'),
+      node.path('new.pgm'),
+    ])
+    await expect(page.getByRole('paragraph').getByText('their use: grey-100.pgm.')).toBeVisible()
+    const { items } = await node.get<GetTestSetResponse>('v1/testsets/lamp')
+    const taught = items.filter(({ use }) => use === 'IMAGE_USE_TEACHING')
+    expect(taught.map(({ file }) => file)).toEqual(['new.pgm'])
+    await node.post('v1/testsets/lamp/items/remove', { items: [taught[0].id], by: 'Li' })
+    await review.navigate('products')
+  })
+
   await test.step('counts say so if their images chose the settings', async () => {
     const { items } = await node.get<{ items: { id: string }[] }>('v1/testsets/lamp')
     const fitted = items.slice(0, 7).map(({ id }) => `${id.slice(0, 6)}-${id.slice(-6)}`)
@@ -241,4 +280,40 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
     await expect(tile).toContainText(noted)
     await review.screenshot('mistakes-list')
   })
+})
+
+test('one folder gives a new product its name, its template and 40 labelled images', async ({
+  node,
+  page,
+  review,
+}) => {
+  await page.setViewportSize({ width: 1366, height: 800 })
+  await review.open(node, { hash: 'products?new' })
+  for (const [kind, count] of Object.entries({ bad: 10, good: 30 })) {
+    mkdirSync(node.path('Pump lids', kind), { recursive: true })
+    for (let n = 0; n < count; n++) {
+      const file = await saveCover(page, node, `${kind}-${n}.jpg`)
+      renameSync(file, node.path('Pump lids', kind, basename(file)))
+    }
+  }
+  await page.getByLabel('Folder of good parts').setInputFiles(node.path('Pump lids'))
+  await expect(page.getByLabel('Product name')).toHaveValue('pump-lids')
+  await expect(page.getByText(/good-0\.jpg.*and 39 more/)).toBeVisible()
+  await review.screenshot('filmstrip-new-product')
+  await chooseCheck(page, /^Presence/)
+  await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
+  await review.drag(await placeOf(page, size, 200, 200), await placeOf(page, size, 280, 280))
+  const strip = page.getByRole('region', { name: 'Filmstrip' })
+  await expect(strip).toContainText('40 of 40 judged')
+  await expect(strip).toContainText(/Missed \d+ of 10, false calls \d+ of 30/)
+  await expect(strip.getByRole('listitem').locator('.badge')).toHaveCount(40)
+  expect((await shareOfWindow(page)).canvas).toBeGreaterThanOrEqual(0.5)
+  await audit(review, 'filmstrip-forty')
+
+  await saveAndRelease(page)
+  const uses = async () => {
+    const { items = [] } = await node.get<GetTestSetResponse>('v1/testsets/pump-lids')
+    return items.map(({ use }) => use)
+  }
+  await expect.poll(uses).toEqual(Array(40).fill('IMAGE_USE_TEACHING'))
 })

@@ -110,6 +110,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
       .getByRole('button', { name: /camera/ })
       .click()
     await review.dialog.locator('.frames button').first().click()
+    await review.button('Take 1').click()
     await expect(bar(page, 'Diameter')).toContainText(/Diameter 15\.[89]/)
     await field(page, 'True size').fill('16')
     await review.button('Use this size').click()

@@ -101,6 +101,5 @@ test('a tray begins with the card Surface defects, and its grid is drawn on the 
   await tryFiles(page, filesIn(node.path('good')))
   await review.button('Label as good').click()
   await review.button('Teach').click()
-  await review.button('Use for teaching').click()
-  await expect(review.dialog).toContainText('3 of 3 chosen')
+  await expect(review.dialog).toContainText('3 good, 0 bad')
 })

@@ -69,7 +69,7 @@ test('an absent and a flipped part each have their own sentence', async ({
 
   await test.step('on the tab Images', async () => {
     await openTab(page, 'Images')
-    await addImages(page, 'Good images for testing', [absent])
+    await addImages(page, 'good', 'testing', [absent])
     await expect(tilesOf(page, 'Mistakes')).toContainText(['No part of this product was found.'])
     await review.screenshot('guards-images')
   })

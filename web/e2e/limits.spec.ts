@@ -53,7 +53,7 @@ test('teaching again offers wider limits, and says what will fail', async ({
   )
   const softer = good.slice(10, 13)
   for (const file of softer) await soften(page, file)
-  await addImages(page, 'Good images for teaching', softer)
+  await addImages(page, 'good', 'teaching', softer)
   await expect(page.getByText('The line would refuse 3 good images')).toBeVisible(long)
 
   await teachAgain(review)

@@ -169,7 +169,7 @@ test('the card for counts locates a blister, and repeats one pocket', async ({
     )
   await page.goto(node.url)
   await page.getByLabel('Product name').fill('blister')
-  await page.getByLabel('Image of a good part').setInputFiles(await pack('full.png', {}))
+  await page.getByLabel('Images of good parts').setInputFiles(await pack('full.png', {}))
   await review.button(/^Is everything there/).click()
   await review.button(/^For a blister/).click()
   await page.getByLabel('How each pocket is checked').selectOption('count')

@@ -110,7 +110,7 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     const form = page.getByRole('dialog', { name: 'Teach surface' })
     await form.getByLabel('Images of good parts', { exact: true }).setInputFiles(good)
     await form.getByLabel('Images of bad parts', { exact: true }).setInputFiles(bad)
-    await expect(form).toContainText('8 of 8 chosen')
+    await expect(form).toContainText('7 good, 1 bad')
     await form.getByRole('button', { name: 'Teach', exact: true }).click()
     const marking = page.getByRole('dialog', { name: 'Where is the defect?' })
     await expect(marking.locator('rect.object')).toHaveCount(3, long)

@@ -103,7 +103,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
     await review.dialog.getByRole('button', { name: 'From a camera' }).last().click()
     await review.dialog.getByRole('button', { name: 'cover-303' }).click()
     await page.locator('.frame-picker .button-primary').click()
-    await expect(page.getByText('9 of 9 chosen')).toBeVisible()
+    await expect(page.getByText('8 good, 1 bad')).toBeVisible()
     await review.dialog.getByRole('button', { name: 'Teach' }).click()
     await review.button('Accept the guess').click()
     await expect(page.getByText(/Taught from [789] examples/)).toBeVisible()
@@ -118,6 +118,7 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   await test.step('try', async () => {
     await review.button('From a camera').click()
     await review.dialog.getByRole('button', { name: 'cover-303' }).click()
+    await review.button('Take 1').click()
     await expectVerdict(page, 'FAIL')
     await expect(bar(page, 'Result of bore')).toContainText('Missing')
     await expect(review.button(/^whole/)).toContainText('Review')

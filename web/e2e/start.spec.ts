@@ -72,9 +72,9 @@ test.describe('docs/tutorial.md', () => {
     await test.step('teach', async () => {
       await page.getByLabel('Product name').fill('cover')
       await chooseCheck(page, /^Surface/)
-      await expect(page.getByText('1 of 1 chosen')).toBeVisible()
+      await expect(page.getByText('1 good, 0 bad')).toBeVisible()
       await review.button(/^Take the next 20/).click()
-      await expect(page.getByText('21 of 21 chosen')).toBeVisible()
+      await expect(page.getByText('21 good, 0 bad')).toBeVisible()
       await submit(review, 'Teach')
       await expect(review.section('What the model finds')).toContainText(
         'Not yet tested with bad parts',
@@ -147,10 +147,10 @@ test.describe('a node without configuration', () => {
     const [first, ...good] = images('train/good', 20)
     const job = await Journey.start(page, node.url)
     await beginProduct(page, 'casting', first, /^Surface/)
-    await expect(page.getByText('1 of 1 chosen')).toBeVisible()
+    await expect(page.getByText('1 good, 0 bad')).toBeVisible()
     await page.getByLabel('Images of good parts').setInputFiles(good)
     await page.getByLabel('Images of bad parts').setInputFiles(images('train/defect', 10))
-    await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+    await expect(page.getByText('20 good, 10 bad')).toBeVisible()
     await review.button('Teach').click()
     await job.uncounted(() => markDefects(review))
 
@@ -159,7 +159,7 @@ test.describe('a node without configuration', () => {
     const report = review.section('What the model finds')
     const found = /Missed \d+ of \d+/
     await expect(report).toContainText(found, { timeout: 4 * waitTimeout })
-    await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+    await expect(page.getByText('20 good, 10 bad')).toBeVisible()
     const [quality] = found.exec(await report.innerText())!
     await submit(review, 'Create product')
     await expect(review.button('Use a folder')).toBeVisible()
@@ -200,7 +200,7 @@ test.describe('a node without configuration', () => {
       ])
     }
     await Journey.start(page, node.url)
-    const image = page.getByLabel('Image of a good part')
+    const image = page.getByLabel('Images of good parts')
     await page.getByLabel('Product name').fill('lamp')
     await image.setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: Buffer.from('text') })
     await expect(page.getByText('a.png is no readable 8-bit image')).toBeVisible()
@@ -283,7 +283,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
 
     await test.step('the sample is taught and tried, and counts for nothing', async () => {
       await link(page, 'Try the sample').click()
-      await expect(page.getByText('20 of 20 chosen')).toBeVisible()
+      await expect(page.getByText('20 good, 0 bad')).toBeVisible()
       await page.getByText('Advanced').click()
       await page.getByLabel('Model grade').selectOption('fast')
       await submit(review, 'Teach')

@@ -113,7 +113,7 @@ test('castings on a table get an outline, and no guess on the table is accepted 
   await chooseGrade(review, 'fast')
   await dropImages(review, castings('good', 20))
   await page.getByLabel('Images of bad parts').setInputFiles(castings('defect', 10))
-  await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+  await expect(page.getByText('20 good, 10 bad')).toBeVisible()
   await submit(review, 'Teach')
   expect(await markDefects(review)).toBeGreaterThan(0)
 

@@ -202,7 +202,7 @@ test('a product is created although it misses a bad part that the form has shown
   await chooseGrade(review, 'fast')
   await dropImages(review, good.slice(0, 6))
   await page.getByLabel('Images of bad parts').setInputFiles(good[6])
-  await expect(page.getByText('7 of 7 chosen')).toBeVisible()
+  await expect(page.getByText('6 good, 1 bad')).toBeVisible()
   await submit(review, 'Teach')
   await review.button('No box').click()
   await expect(review.section('What the model finds')).toContainText('Missed 1 of 1')
@@ -243,8 +243,8 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await expect(captureButton).toBeVisible()
 
   const lateFrame = page.getByRole('group', { name: 'cover-003' })
-  await lateFrame.getByRole('button', { name: 'Leave out' }).click()
-  await expect(page.getByText('19 of 20 chosen')).toBeVisible()
+  await lateFrame.getByRole('button', { name: 'Remove' }).click()
+  await expect(page.getByText('19 good, 0 bad')).toBeVisible()
 
   // A region over most of the part needs consent.
   await ignoreCorner(review, 0.8, 0.8)
@@ -278,7 +278,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
   await page
     .getByLabel('Images of bad parts')
     .setInputFiles([...covers(node, 'defective'), ...invisible])
-  await expect(page.getByText('18 of 18 chosen')).toBeVisible()
+  await expect(page.getByText('10 good, 8 bad')).toBeVisible()
 
   await test.step('accept three guesses, draw one box, and leave the rest', async () => {
     await submit(review, 'Teach')
@@ -314,7 +314,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
     await expect(review.button('Go on teaching')).toBeVisible()
     await review.screenshot('teach-unfinished')
     await review.button('Go on teaching').click()
-    await expect(page.getByText('18 of 18 chosen')).toBeVisible()
+    await expect(page.getByText('10 good, 8 bad')).toBeVisible()
   })
 
   await test.step('look at the misses', async () => {

@@ -7,11 +7,18 @@ import type { ReviewPage } from './review-page.ts'
 /** For a wait that includes teaching, or judging a whole collection. */
 export const long = { timeout: 5 * waitTimeout }
 
-export async function addImages(page: Page, input: string, files: string[]): Promise<void> {
+/** Adds labelled files on the tab Images, and waits until the node has them. */
+export async function addImages(
+  page: Page,
+  label: 'good' | 'bad',
+  use: 'teaching' | 'testing',
+  files: string[],
+): Promise<void> {
   const answered = page.waitForResponse('**/v1/testsets/*/files')
-  await page.getByLabel(input, { exact: true }).setInputFiles(files)
+  await page.getByLabel('Reserve new images for testing').setChecked(use === 'testing')
+  await page.getByLabel(`Images of ${label} parts`).setInputFiles(files)
   await answered
-  await expect(page.getByText(/^Added: /)).toBeVisible()
+  await expect(page.getByText(/^Adding \d+ image/).filter({ visible: true })).toHaveCount(0)
 }
 
 /** Waits until the collection has so many images, and all of them are tested. */

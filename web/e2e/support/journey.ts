@@ -182,7 +182,7 @@ export async function chooseCheck(page: Page, check: RegExp): Promise<void> {
 /** Fills in New product, and chooses a check. */
 export async function beginProduct(page: Page, name: string, image: string, check: RegExp) {
   await page.getByRole('textbox', { name: 'Product name' }).fill(name)
-  await page.getByLabel('Image of a good part', { exact: true }).setInputFiles(image)
+  await page.getByLabel('Images of good parts', { exact: true }).setInputFiles(image)
   await chooseCheck(page, check)
 }
 

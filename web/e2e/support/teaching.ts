@@ -28,8 +28,8 @@ export async function dropImages({ page }: ReviewPage, paths: string[]): Promise
     return transfer
   }, files)
 
-  await page.getByText('Good parts: drop').dispatchEvent('drop', { dataTransfer })
-  await expect(page.getByText(`${paths.length} of ${paths.length} chosen`)).toBeVisible()
+  await page.getByText('Good parts', { exact: true }).dispatchEvent('drop', { dataTransfer })
+  await expect(page.getByText(`${paths.length} good, 0 bad`)).toBeVisible()
 }
 
 /** Presses a button, and fails at once if the node refuses the request. */

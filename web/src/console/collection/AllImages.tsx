@@ -3,14 +3,12 @@ import { Fold } from '../../ui/Fold.tsx'
 import { apiURL, longCall } from '../../api/routes.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Note } from '../ui/layout.tsx'
+import { Card, Field, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { go, linkTo, type TabProps } from '../versions/api.ts'
-import { Button, Choices } from '../versions/parts.tsx'
+import { Button, Choices, FramesFields, lastShift, toFilter } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { Added } from './AddImages.tsx'
-import { AddImagesDialog } from './AddImagesDialog.tsx'
 import { useShownSet } from './context.ts'
 import { ImageGrid } from './ImageGrid.tsx'
 import { filters, mistakenOutcomes } from './images.ts'
@@ -18,12 +16,13 @@ import { filters, mistakenOutcomes } from './images.ts'
 type Filter = keyof typeof filters
 
 /** Every image of the collection or of a named test set, and the way to the other sets. */
-export function AllImages(props: TabProps) {
-  const { recipe, user } = props
+export function AllImages({ recipe, user }: TabProps) {
   const text = useTexts(texts)
   const { name, entries, reload } = useShownSet()
   const [chosen, setChosen] = useState<Filter>()
-  const [dialog, setDialog] = useState<'add' | 'delete'>()
+  const [dialog, setDialog] = useState<'decided' | 'apart' | 'delete'>()
+  const [frames, setFrames] = useState(lastShift)
+  const [label, setLabel] = useState('')
   const [addition, setAddition] = useState<TestSetAddition>()
   const list = useResource(apiURL('/v1/testsets', { query: { recipe: recipe.name } }))
   const sets = list.value?.sets ?? []
@@ -49,6 +48,13 @@ export function AllImages(props: TabProps) {
     })
     show(recipe.name)
   }
+  const addDecided = async () => {
+    const body = { filter: toFilter(frames), by: user.by }
+    setAddition(
+      (await longCall('POST /v1/testsets/{name}/results', { path: { name }, body })).addition!,
+    )
+    show(name)
+  }
   const close = () => setDialog(undefined)
   const actions = (
     <>
@@ -73,7 +79,12 @@ export function AllImages(props: TabProps) {
   return (
     <Card title={isOwn ? text.allImages : text.namedSet(name)} actions={actions}>
       {!isOwn && <p className="muted">{text.other}</p>}
-      {addition?.set?.name === name && <Added addition={addition} />}
+      {addition?.set?.name === name && (
+        <Note tone={addition.noTruth > 0 ? 'warning' : 'good'}>
+          <p role="status">{text.added(addition.added, addition.known)}</p>
+          {addition.noTruth > 0 && <p>{text.noTruth(addition.noTruth)}</p>}
+        </Note>
+      )}
       {!!set?.missing && <Note tone="warning">{text.missing(set.missing)}</Note>}
       {dropped > 0 && <p>{text.dropped(dropped)}</p>}
       <Choices<Filter>
@@ -91,11 +102,12 @@ export function AllImages(props: TabProps) {
       />
       <Fold title={text.more}>
         <p>{text.own}</p>
-        <div className="button-row">
-          {user.canChange && recipe.active && (
-            <Button onClick={() => setDialog('add')}>{text.add}</Button>
-          )}
-        </div>
+        {user.canChange && recipe.active && (
+          <div className="button-row">
+            <Button onClick={() => setDialog('decided')}>{text.addDecided}</Button>
+            <Button onClick={() => setDialog('apart')}>{text.keepApart}</Button>
+          </div>
+        )}
       </Fold>
       {dialog === 'delete' && (
         <FormDialog
@@ -108,16 +120,22 @@ export function AllImages(props: TabProps) {
           <p>{text.weakensGate}</p>
         </FormDialog>
       )}
-      {dialog === 'add' && (
-        <AddImagesDialog
-          {...props}
-          set={name}
-          onAdded={(it) => {
-            setAddition(it)
-            show(it.set?.name ?? name)
-          }}
+      {dialog === 'decided' && (
+        <FormDialog title={text.addDecided} submit={text.add} onSubmit={addDecided} onClose={close}>
+          <FramesFields value={frames} onChange={setFrames} />
+        </FormDialog>
+      )}
+      {dialog === 'apart' && (
+        <FormDialog
+          title={text.keepApart}
+          submit={text.next}
+          onSubmit={async () => show(`${recipe.name}:${label.trim()}`)}
           onClose={close}
-        />
+        >
+          <Field label={text.label} hint={text.labelHint}>
+            <input required value={label} onChange={({ target }) => setLabel(target.value)} />
+          </Field>
+        </FormDialog>
       )}
     </Card>
   )

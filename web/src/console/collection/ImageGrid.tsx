@@ -63,7 +63,7 @@ function TileImage({ entry }: { entry: Entry }) {
 
 function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
   const text = useTexts(texts)
-  const { isCollection } = useShownSet()
+  const { canTeach } = useShownSet()
   const { item, problem } = entry
   return (
     <button className="collection-tile" onClick={onOpen}>
@@ -75,9 +75,7 @@ function Tile({ entry, onOpen }: { entry: Entry; onOpen(): void }) {
       {item.classes.length > 0 && (
         <b>{[...new Set(item.classes.map((it) => it.name))].join(', ')}</b>
       )}
-      {isCollection && isForTeaching(item) && (
-        <span className="muted">{text.filters.teaching}</span>
-      )}
+      {canTeach && isForTeaching(item) && <span className="muted">{text.filters.teaching}</span>}
       {(problem || item.missing) && (
         <span className="problem">
           {entry.cause ? (

@@ -143,7 +143,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
               {canChange && <CollectButton summary={summary} />}
               {canChange && <TeachAgain recipe={active} summary={summary} onTaught={showDraft} />}
             </div>
-            {canChange && <AddImages recipe={active} canTeach={canTeach} />}
+            {canChange && <AddImages recipe={active} />}
             <TestProgress summary={summary.pending > 0 ? summary : (baseline ?? summary)} />
             {active?.ejectOnly && <NeedsBadImages summary={summary} />}
             <Collected summary={summary} />
@@ -165,6 +165,7 @@ export function ImagesTab({ tab, taught, onParams, onTested, ...props }: Props) 
             </Anchor>
           </>
         )}
+        {canChange && !isCollection && <AddImages recipe={active} />}
         <AllImages {...props} />
         {isCollection && taughtModel && <LineRates recipe={name} model={taughtModel} />}
       </div>

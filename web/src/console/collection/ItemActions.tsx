@@ -8,7 +8,7 @@ import { Button } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { useShownSet } from './context.ts'
-import { actions, filters, type ActionName } from './images.ts'
+import { actions, filters, isNewFile, type ActionName } from './images.ts'
 import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 interface Props {
@@ -35,22 +35,35 @@ export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props)
   const send = async (action: ActionName, reason: string) => {
     const { change } = actions[action]
     const path = { name }
-    const body = { items: affectedBy(action).map(({ id }) => id), by: user.by, reason }
+    const author = { by: user.by, reason }
+    const affected = affectedBy(action)
     if (change) {
-      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
-        path,
-        body: {
-          ...body,
+      const isTaught = (item: TestItem) =>
+        isCollection && change.truth && (isNewFile(item) || (action === 'good' && teachesGood))
+      const update = async (some: TestItem[], use = change.use) => {
+        if (some.length === 0) return []
+        const ids = some.map(({ id }) => id)
+        const body = {
+          ...author,
           ...change,
-          ...(action === 'good' && teachesGood && actions.teaching.change),
-          inBulk,
-        },
-      })
+          items: ids,
+          use,
+          inBulk: inBulk || affected.length > 1,
+        }
+        return (await longCall('POST /v1/testsets/{name}/items/update', { path, body })).leftOut
+      }
+      const leftOut = [
+        ...(await update(affected.filter((it) => !isTaught(it)))),
+        ...(await update(affected.filter(isTaught), 'IMAGE_USE_TEACHING')),
+      ]
       if (leftOut.length > 0) {
         reload()
         throw new Error(text.leftOut(leftOut.join(', ')))
       }
-    } else await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
+    } else {
+      const body = { ...author, items: affected.map(({ id }) => id) }
+      await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
+    }
     reload()
     onDone?.(action)
   }

@@ -95,7 +95,7 @@ export function TeachAgain({ recipe, summary, onTaught }: Props) {
     })
   return (
     <>
-      {unmarked.length > 0 && (
+      {unmarked.length > 0 && tools.length > 0 && (
         <Button onClick={() => open(unmarked, 0, true)}>{text.mark(unmarked.length)}</Button>
       )}
       {tools.map((tool) => (

@@ -1,16 +1,24 @@
-// The images that this browser tab has added to a product's filmstrip. They wait here until the node knows the product or
-// must teach from them, and then join its collection. Like the unsaved edits, they outlast every view.
+// The one path by which the page adds images to a product. They wait here until the node knows the product or must
+// teach from them, and then join its collection. Like the unsaved edits, they outlast every view.
 import { useSyncExternalStore } from 'react'
-import { RefusedError } from '../../api/http.ts'
+import { lacksReason, RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { ClassLabel, TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
-import type { FrameFacts, TestImage } from '../products/try/api.ts'
-import { actions, isForTeaching, labelOf, type ActionName } from './images.ts'
+import { folderClasses } from '../products/editor/tools/sort/classes.ts'
+import { filesIn, type FrameFacts, type TestImage } from '../products/try/api.ts'
+import { pathOf, selectImages, type Skipped } from '../products/try/files.ts'
+import { labelFiles, type Label, type LabelledImage } from '../products/try/folders.ts'
+import { actions, isForTeaching, isReserved, labelOf, type ActionName } from './images.ts'
+import { readItems } from './items.ts'
 
 export interface Addition {
   image: TestImage
   /** The label, the use and the view with which the image joins the collection. It has no id. */
   item: TestItem
+  /** The name of the folder that gives the image its class. */
+  folder?: string
+  /** The image got its label before anybody had looked at it. */
+  inBulk?: boolean
   /** The recipe as it was when the item got its classes. */
   yaml?: string
   /** Gives the image its boxes once it has joined. */
@@ -19,22 +27,49 @@ export interface Addition {
   joinedAt?: number
 }
 
-interface Additions {
+/** What a person must be told about the images that were added. */
+interface Remarks {
+  /** The chosen files that are no images of parts. */
+  skipped: Skipped
+  /** The node's sentences on the chosen folders. */
+  notes: string[]
+  /** Why nothing of the latest choice was added. */
+  refusal?: string
+  /** The node's sentence for each image that it has not taken. */
+  rejected: string[]
+  /** The names of the frames that did not get the label good. */
+  leftOut: string[]
+  /** The names of the files that the collection already had for another use. */
+  otherUse: string[]
+}
+
+interface Additions extends Remarks {
   all: Addition[]
+  /** Counts the choices whose folders are being read. */
+  reading: number
   /** Counts the finished requests. */
   uploads: number
   isUploading?: boolean
   /** Why the upload has stopped. */
   error?: string
-  /** The node's sentence for each file that it has left out. */
-  rejected: string[]
+  /** The upload goes on only with a reason. */
+  needsReason?: boolean
 }
 
 /** The limits of one request. */
-export const maxFiles = 25
-export const maxBytes = 128 << 20
+const maxFiles = 25
+const maxFrames = 100
+const maxBytes = 128 << 20
 
-const none: Additions = { all: [], uploads: 0, rejected: [] }
+const noRemarks: Remarks = {
+  skipped: {},
+  notes: [],
+  refusal: undefined,
+  rejected: [],
+  leftOut: [],
+  otherUse: [],
+}
+const none: Additions = { ...noRemarks, all: [], reading: 0, uploads: 0 }
 const byProduct = new Map<string, Additions>()
 const listeners = new Set<() => void>()
 
@@ -64,28 +99,90 @@ export const isDue = ({ image, item, change, joinedAt }: Addition) =>
   !joinedAt &&
   ('file' in image || Boolean(change) || labelOf(item) !== 'unlabelled' || item.classes.length > 0)
 
-export function addImages(product: string, images: TestImage[], facts: FrameFacts): void {
-  const { view = '', reference = '' } = facts
+const kinds = { good: 'TEST_KIND_GOOD', bad: 'TEST_KIND_DEFECT' } as const
+
+/** The use that an image gets together with its label. A frame from the line is taught only on request. */
+const defaultUse = (image: TestImage) =>
+  'file' in image || image.isSetup ? ('IMAGE_USE_TEACHING' as const) : undefined
+
+export interface AddOptions extends FrameFacts {
+  /** Applies to the images of which no folder's name and no annotation says more. */
+  label?: Label
+  /** Replaces the default use. */
+  use?: TestItem['use']
+  /** Folders name the classes of a classifier, and not the labels. It has no effect together with `label`. */
+  byClass?: boolean
+}
+
+function toAddition(
+  image: TestImage,
+  found: Partial<LabelledImage>,
+  options: AddOptions,
+): Addition {
+  const { view = '', reference = '' } = options
+  const { label, boxes = [] } = found
+  const use = found.isReserved ? 'IMAGE_USE_TESTING' : options.use
   const item: Partial<TestItem> = {
-    kind: 'TEST_KIND_UNDECIDED',
-    boxes: [],
+    kind: label ? kinds[label] : 'TEST_KIND_UNDECIDED',
+    use: use ?? (label && defaultUse(image)),
+    class: found.class,
+    boxes,
     classes: [],
     proposedClasses: [],
     view,
     reference,
   }
-  const added = images.map((image) => ({ image, item: item as TestItem }))
-  update(product, ({ all }) => ({ all: [...all, ...added], rejected: [], error: undefined }))
+  return { image, item: item as TestItem, inBulk: Boolean(label) }
 }
+
+async function readChoice(chosen: TestImage[], options: AddOptions) {
+  const { label, byClass } = options
+  const byFile = new Map(chosen.flatMap((it) => ('file' in it ? [[it.file, it]] : [])))
+  const frames = chosen.flatMap((it) => ('file' in it ? [] : toAddition(it, { label }, options)))
+  if (byClass && !label) {
+    const { images, skipped } = selectImages(filesIn(chosen))
+    const folders = folderClasses(images.map(pathOf))
+    const files = images.map((file, i) => ({
+      ...toAddition(byFile.get(file)!, {}, options),
+      folder: folders[i],
+    }))
+    return { added: [...files, ...frames], skipped, notes: [] }
+  }
+  const { images, skipped, notes = [] } = await labelFiles(filesIn(chosen), label)
+  const files = images.map((it) => toAddition(byFile.get(it.file)!, it, options))
+  return { added: [...files, ...frames], skipped, notes }
+}
+
+/** Adds chosen files, folders or frames to a product, or to a named test set. It never fails: see Remarks. */
+export async function addImages(
+  product: string,
+  chosen: TestImage[],
+  options: AddOptions,
+): Promise<Addition[]> {
+  update(product, ({ reading }) => ({ reading: reading + 1, refusal: undefined }))
+  const { added, ...remarks } = await readChoice(chosen, options).catch(({ message }: Error) => ({
+    added: [],
+    refusal: message.replace(/^invalid: /, ''),
+  }))
+  update(product, ({ all, reading }) => ({
+    ...remarks,
+    all: [...all, ...added],
+    reading: reading - 1,
+    error: undefined,
+  }))
+  return added
+}
+
+export const clearRemarks = (product: string) => update(product, () => noRemarks)
 
 /** Labels or removes images that have not joined the collection yet. */
 export function changeImages(product: string, images: object[], action: ActionName): void {
   const { change, appliesTo } = actions[action]
-  const kind = action === 'bad' ? 'TEST_KIND_DEFECT' : 'TEST_KIND_GOOD'
   const changed = ({ item, ...rest }: Addition): Addition[] => {
     if (!change) return []
-    const labelled = change.use ? { ...item, use: change.use } : ({ ...item, kind } as TestItem)
-    return [{ ...rest, item: labelled, joinedAt: undefined }]
+    const kind = change.use ? item.kind : kinds[action as Label]
+    const use = change.use ?? item.use ?? defaultUse(rest.image)
+    return [{ ...rest, item: { ...item, kind, use } as TestItem, joinedAt: undefined }]
   }
   update(product, ({ all }) => ({
     all: all.flatMap((it) => (images.includes(it.image) && appliesTo(it.item) ? changed(it) : it)),
@@ -147,99 +244,158 @@ const numbersOf = (classes: ClassLabel[]) => ({
     .map(({ region, crop, number }) => ({ region, box: crop!, number })),
 })
 
-/** A new product must not get the images of an abandoned one with the same name. */
-export const forgetImages = (product: string) => update(product, () => ({ all: [], rejected: [] }))
+/** By default this forgets all images, because a new product must not get those of an abandoned one with its name. */
+export const forgetImages = (
+  product: string,
+  isForgotten: (it: Addition) => unknown = () => true,
+) =>
+  update(product, ({ all }) => ({
+    ...noRemarks,
+    all: all.filter((it) => !isForgotten(it)),
+    error: undefined,
+  }))
 
-/** The first of the images, and the files that can share its request. */
+/** Images can share a request if this is the same for them. */
+const batchKeyOf = ({ image, item, inBulk }: Addition) =>
+  JSON.stringify([
+    'file' in image && (image.serial ?? ''),
+    { ...item, boxes: [], class: item.class === wrongClass },
+    inBulk,
+  ])
+
+/** The first of the images, and those that can share its request. */
 function nextBatch([first, ...rest]: Addition[]): Addition[] {
   // A request with the boxes or classes of objects may name only one item.
-  if (!('file' in first.image) || first.change || first.item.classes.some((it) => it.object)) {
-    return [first]
-  }
-  let bytes = first.image.file.size
-  const alike = rest.filter(({ image, item }) => {
-    if (!('file' in image) || JSON.stringify(item) !== JSON.stringify(first.item)) return false
-    bytes += image.file.size
+  if (first.change || first.item.classes.some((it) => it.object)) return [first]
+  const sizeOf = ({ image }: Addition) => ('file' in image ? image.file.size : 0)
+  let bytes = sizeOf(first)
+  const alike = rest.filter((it) => {
+    if (it.change || batchKeyOf(it) !== batchKeyOf(first)) return false
+    bytes += sizeOf(it)
     return bytes <= maxBytes
   })
-  return [first, ...alike].slice(0, maxFiles)
+  return [first, ...alike].slice(0, 'file' in first.image ? maxFiles : maxFrames)
 }
 
-async function send(name: string, batch: Addition[], by: string) {
-  const [{ item, yaml, change }] = batch
-  const added = await sendImages(name, batch, by)
-  const items = added.items.filter(Boolean)
-  if ((item.classes.length === 0 && !change) || items.length === 0) return added
-  const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
-    path: { name },
-    body: { items, ...numbersOf(item.classes), ...change, yaml, by },
+/** `items` has the id of each image's item, or '' if the image has not joined. */
+type Sent = { items: string[] } & Partial<Remarks>
+
+/** The name of the set, and who changes it and why. */
+type Author = { name: string; by: string; reason: string }
+
+async function updateItems({ name, ...author }: Author, change: UpdateTestItemsRequest) {
+  if (change.items?.length === 0) return []
+  const body = { ...change, ...author }
+  return (await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })).leftOut
+}
+
+/** The node must see that it is the class which makes an image bad, so such an image arrives without a label. */
+const labelToSend = (item: TestItem) => (item.class === wrongClass ? 'unlabelled' : labelOf(item))
+
+async function sendFrames(author: Author, batch: Addition[]): Promise<Sent> {
+  const [{ item, change, inBulk }] = batch
+  const items = batch.flatMap(({ image }) => ('result' in image ? image.result : []))
+  await longCall('POST /v1/collections/{recipe}/collect', {
+    path: { recipe: author.name },
+    body: { results: items, by: author.by },
   })
-  return { items: added.items, rejected: [...added.rejected, ...leftOut] }
+  const label = labelToSend(item)
+  const truth = label === 'unlabelled' ? undefined : actions[label].change!.truth
+  // A label alone must not move a frame that already has a label or a use, for example from an operator's decision.
+  const isOnlyLabelled = isForTeaching(item) && !change && item.classes.length === 0
+  const stored = isOnlyLabelled ? await readItems(author.name) : []
+  const keeping = stored
+    .filter((it) => items.includes(it.id) && (labelOf(it) !== 'unlabelled' || isReserved(it)))
+    .map(({ id }) => id)
+  const others = items.filter((id) => !keeping.includes(id))
+  const leftOut = [
+    ...(await updateItems(author, { items: keeping, truth, inBulk })),
+    ...(await updateItems(author, { items: others, truth, use: item.use, inBulk })),
+  ]
+  return { items, leftOut }
 }
 
-async function sendImages(name: string, batch: Addition[], by: string) {
-  const [{ image, item }] = batch
-  // The node must see that it is the class which makes such an image bad.
-  const label = item.class === wrongClass ? 'unlabelled' : labelOf(item)
-  if ('result' in image) {
-    const items = [image.result]
-    await longCall('POST /v1/collections/{recipe}/collect', {
-      path: { recipe: name },
-      body: { results: items, by },
-    })
-    const body = { items, ...(label !== 'unlabelled' && actions[label].change), use: item.use, by }
-    const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
-      path: { name },
-      body,
-    })
-    return { items, rejected: leftOut }
-  }
-  const body = new FormData()
+async function sendFiles({ name, ...author }: Author, batch: Addition[]): Promise<Sent> {
+  const [{ item }] = batch
   const { view, reference } = item
-  for (const [field, value] of Object.entries({ view, reference, by })) body.set(field, value)
-  if (item.use) body.set('use', isForTeaching(item) ? 'teaching' : 'testing')
-  for (const it of batch) {
-    if ('file' in it.image) body.append(label === 'bad' ? 'defect' : label, it.image.file)
+  const body = new FormData()
+  for (const [key, value] of Object.entries({ view, reference, ...author })) body.set(key, value)
+  // The images of a named test set have no use.
+  if (item.use && !name.includes(':')) body.set('use', isForTeaching(item) ? 'teaching' : 'testing')
+  body.set('keep_uses', 'true')
+  const label = labelToSend(item)
+  for (const { image, item: own } of batch) {
+    if (!('file' in image)) continue
+    if (image.serial) body.set('serial', image.serial)
+    if (label === 'bad') body.append('next', JSON.stringify({ class: own.class, boxes: own.boxes }))
+    body.append(label === 'bad' ? 'defect' : label, image.file)
   }
   return (await longCall('POST /v1/testsets/{name}/files', { path: { name }, body })).addition!
 }
 
+async function send(author: Author, batch: Addition[]): Promise<Sent> {
+  const [{ image, item, yaml, change }] = batch
+  const sent = await ('file' in image ? sendFiles : sendFrames)(author, batch)
+  if (item.classes.length === 0 && !change) return sent
+  const items = sent.items.filter(Boolean)
+  const leftOut = await updateItems(author, { items, ...numbersOf(item.classes), ...change, yaml })
+  return { ...sent, leftOut: [...(sent.leftOut ?? []), ...leftOut] }
+}
+
 /** A refusal is final, so its images must not hold up the queue. Any other error is thrown again. */
-function asRejected(batch: Addition[], error: unknown): { items: string[]; rejected: string[] } {
-  if (!(error instanceof RefusedError)) throw error
+function asRejected(batch: Addition[], error: unknown): Sent {
+  if (!(error instanceof RefusedError) || lacksReason(error)) throw error
   const nameOf = (image: TestImage) =>
     'file' in image ? image.file.name : (image.name ?? image.result)
   return { items: [], rejected: batch.map(({ image }) => `${nameOf(image)}: ${error.message}`) }
 }
 
+export type Selector = (addition: Addition, index: number, all: Addition[]) => boolean
+
 /** Whether an image is due, and can join even if the node has neither the product nor a draft of it. */
-export const isDueForTeaching = (it: Addition) => isDue(it) && isForTeaching(it.item)
+export const isDueForTeaching: Selector = (it, _, all) =>
+  isDue(it) &&
+  (isForTeaching(it.item) || (isReserved(it.item) && all.some(({ item }) => isForTeaching(item))))
+
+/**
+ * The node accepts a new product's reserved images only after its images for teaching. Bad images go first, because an
+ * image that was chosen with both labels keeps the first.
+ */
+const rankOf = ({ item }: Addition) =>
+  2 * Number(isReserved(item)) - Number(labelOf(item) === 'bad')
 
 /** Sends the images that are due. */
-export async function uploadImages(product: string, by: string, isSent = isDue): Promise<void> {
-  if (additionsOf(product).isUploading) return
-  update(product, () => ({ isUploading: true, error: undefined }))
+export async function uploadImages(
+  name: string,
+  by: string,
+  isSent: Selector = isDue,
+  reason = '',
+): Promise<void> {
+  if (additionsOf(name).isUploading) return
+  update(name, () => ({ isUploading: true, error: undefined }))
   try {
-    while (additionsOf(product).all.some(isSent)) {
-      const batch = nextBatch(additionsOf(product).all.filter(isSent))
-      const { items, rejected } = await send(product, batch, by).catch((error) =>
-        asRejected(batch, error),
-      )
+    while (additionsOf(name).all.some(isSent)) {
+      const due = additionsOf(name).all.filter(isSent)
+      const batch = nextBatch(due.sort((a, b) => rankOf(a) - rankOf(b)))
+      const sent = await send({ name, by, reason }, batch).catch((it) => asRejected(batch, it))
+      const { items, rejected = [], leftOut = [], otherUse = [] } = sent
       for (const [i, { image }] of batch.entries()) {
         // The image stays the same object, so that it keeps its verdict and stays selected.
-        if (items[i]) image.stored = { testSet: product, item: items[i] }
+        if (items[i]) image.stored = { testSet: name, item: items[i] }
       }
-      update(product, (now) => ({
+      update(name, (now) => ({
         all: now.all.flatMap((it) => {
           if (!batch.includes(it)) return it
           return it.image.stored ? { ...it, joinedAt: now.uploads + 1 } : []
         }),
         uploads: now.uploads + 1,
         rejected: [...now.rejected, ...rejected],
+        leftOut: [...now.leftOut, ...leftOut],
+        otherUse: [...now.otherUse, ...otherUse],
       }))
     }
   } catch (error) {
-    update(product, () => ({ error: (error as Error).message }))
+    update(name, () => ({ error: (error as Error).message, needsReason: lacksReason(error) }))
   }
-  update(product, () => ({ isUploading: false }))
+  update(name, () => ({ isUploading: false }))
 }

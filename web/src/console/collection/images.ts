@@ -27,6 +27,12 @@ export const nameOf = (item: TestItem) =>
 
 export const isForTeaching = ({ use }: TestItem) => use === 'IMAGE_USE_TEACHING'
 
+export const isReserved = ({ use }: TestItem) => use === 'IMAGE_USE_TESTING'
+
+/** Whether an item's first label also makes it an image for teaching. A frame from the line is taught only on request. */
+export const isNewFile = (item: TestItem) =>
+  !item.result && labelOf(item) === 'unlabelled' && item.classes.length === 0 && !isReserved(item)
+
 export const hasImage = ({ image }: TestItem) => image?.state === 'IMAGE_STATE_KEPT'
 
 export const scoreOf = ({ score = -1 }: { score?: number }) => (score < 0 ? '' : score.toFixed(2))
@@ -112,7 +118,7 @@ export const actions: Record<ActionName, Action> = {
   },
   testing: {
     change: { use: 'IMAGE_USE_TESTING' },
-    appliesTo: ({ use }) => use !== 'IMAGE_USE_TESTING',
+    appliesTo: (item) => !isReserved(item),
   },
   clearBoxes: {
     change: { setBoxes: true },

@@ -1,11 +1,11 @@
 import { useState } from 'react'
-import { fetchJSON, RefusedError } from '../../api/http.ts'
-import { apiURL, call, pageURL, type ApiURL } from '../../api/routes.ts'
+import { apiURL, call } from '../../api/routes.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import type { CollectionSummary } from '../../wire.gen.ts'
 import type { User } from '../versions/api.ts'
 import { useAdditions } from './additions.ts'
 import { countBaseline, type Entry } from './images.ts'
+import { allPages, readItems } from './items.ts'
 
 /** Milliseconds. */
 const pollInterval = { busy: 1500, idle: 5000 }
@@ -17,22 +17,8 @@ interface Contents {
   baseline?: CollectionSummary
 }
 
-async function allPages<T extends { nextPageToken: string }>(url: ApiURL<T>): Promise<T[]> {
-  const pages: T[] = []
-  do {
-    pages.push(await fetchJSON<T>(pageURL(url, pages.at(-1)?.nextPageToken)))
-  } while (pages.at(-1)!.nextPageToken)
-  return pages
-}
-
-export async function readSet(name: string): Promise<Contents> {
-  const url = apiURL('/v1/testsets/{name}', { path: { name }, query: { page_size: 1000 } })
-  const pages = await allPages(url).catch((error: Error) => {
-    // A named set exists for as long as it has an image.
-    if (error instanceof RefusedError && error.status === 404) return []
-    throw error
-  })
-  return { entries: pages.flatMap(({ items }) => items.map((item) => ({ item }))) }
+async function readSet(name: string): Promise<Contents> {
+  return { entries: (await readItems(name)).map((item) => ({ item })) }
 }
 
 export async function readResults(recipe: string, draft?: string) {

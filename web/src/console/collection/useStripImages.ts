@@ -3,9 +3,9 @@ import { usePolled } from '../../ui/hooks.ts'
 import type { TestItem } from '../../wire.gen.ts'
 import type { FrameFacts, StoredImage, StripImage, TestImage } from '../products/try/api.ts'
 import type { User } from '../versions/api.ts'
-import { addImages, isDue, useAdditions } from './additions.ts'
-import { hasImage, nameOf } from './images.ts'
-import { readSet } from './useCollection.ts'
+import { addImages, isDue, useAdditions, type AddOptions } from './additions.ts'
+import { hasImage, labelOf, nameOf } from './images.ts'
+import { readItems } from './items.ts'
 
 /** Milliseconds. */
 const pollInterval = 15_000
@@ -35,28 +35,29 @@ function useSameArray<T>(now: T[]): T[] {
 interface Options {
   name: string
   user: User
-  /** The node has the product, or a draft of it. */
+  /** The node has the product, a draft of it, or images that were added for teaching it. */
   isStored: boolean
   /** What an added file shows. */
   facts: FrameFacts
   /** The keys of the templates that are not shown. Their images are left out. */
   otherKeys: string[]
+  /** See AddOptions. */
+  byClass?: boolean
 }
 
 /** A product's collection as its filmstrip shows it: first the images that were just added, and then the others by name. */
-export function useStripImages({ name, user, isStored, facts, otherKeys }: Options) {
+export function useStripImages({ name, user, isStored, facts, otherKeys, byClass }: Options) {
   const { all, uploads, isUploading } = useAdditions(name)
   const [reloads, setReloads] = useState(0)
   const [chosen, select] = useState<StripImage[]>([])
-  // Teaching a classifier adds its examples to the collection, even if the product is not saved yet.
+  // Teaching adds its images to the collection, even if the product is not saved yet.
   const reads = (isStored || all.some((it) => it.joinedAt)) && user.canChange
-  const load = async () => ({ entries: reads ? (await readSet(name)).entries : [], uploads })
+  const load = async () => ({ items: reads ? await readItems(name) : [], uploads })
   const { value, error } = usePolled(load, pollInterval, `${name} ${reads} ${uploads} ${reloads}`)
   const readAt = value?.uploads ?? 0
 
   const items = useMemo(() => {
-    const stored = (value?.entries ?? [])
-      .map(({ item }) => item)
+    const stored = (value?.items ?? [])
       .filter(hasImage)
       .sort((a, b) => collator.compare(nameOf(a), nameOf(b)) || collator.compare(a.id, b.id))
     const unlisted = new Map(stored.map((item) => [item.id, item]))
@@ -74,6 +75,8 @@ export function useStripImages({ name, user, isStored, facts, otherKeys }: Optio
     [...items].filter(([, it]) => !otherKeys.includes(it.reference || it.view)).map(([it]) => it),
   )
   const isChosen = new Set(chosen)
+  const add = (added: TestImage[], options?: AddOptions) =>
+    addImages(name, added, { ...facts, byClass, ...options })
   return {
     /** The images of all templates, each with its item. */
     items,
@@ -89,9 +92,12 @@ export function useStripImages({ name, user, isStored, facts, otherKeys }: Optio
     arriving: all.filter((it) => (it.joinedAt ? it.joinedAt > readAt : isUploading && isDue(it)))
       .length,
     reload: () => setReloads((n) => n + 1),
-    add(added: TestImage[]) {
-      addImages(name, added, facts)
-      select(added)
+    add,
+    /** Also selects the images that still need a label. */
+    async addAndSelect(images: TestImage[]) {
+      const added = await add(images)
+      select(added.flatMap((it) => (labelOf(it.item) === 'unlabelled' ? it.image : [])))
+      return added.map(({ image }) => image)
     },
   }
 }

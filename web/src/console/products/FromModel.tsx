@@ -165,7 +165,7 @@ function Form({
         body: { by, reason: change.reason },
         signal,
       })
-      addImages(
+      void addImages(
         name,
         trial.strip.images.filter((it) => 'file' in it),
         { reference: templates.map(keyOf)[0] },
@@ -200,7 +200,8 @@ function Form({
             </Field>
             {needsReference && (
               <ImageChooser
-                label={text.reference}
+                single
+                name={text.reference}
                 prompt={reference ? text.referenceIs(keyOf(templates[0])) : text.dropReference}
                 onChosen={([first]) => 'file' in first && setReference(first.file)}
               />

@@ -5,9 +5,10 @@ import type { ListProductsResponse, Recipe } from '../../wire.gen.ts'
 import { RunTab } from '../start/RunTab.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
+import { isDue } from '../collection/additions.ts'
 import { ImagesTab } from '../collection/ImagesTab.tsx'
 import { useSummary } from '../collection/MistakeCounts.tsx'
-import { UploadNotes } from '../collection/UploadNotes.tsx'
+import { ImageNotes } from '../collection/ImageNotes.tsx'
 import { ErrorText, Note, Tabs } from '../ui/layout.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -99,7 +100,7 @@ export function ProductPage(props: Props) {
   const notes = (
     <>
       {props.notes}
-      {user.canChange && takesImages && <UploadNotes product={name} />}
+      {user.canChange && <ImageNotes product={name} sends={takesImages ? isDue : undefined} />}
       {isRetirement(recipe.revisions[0]) && (
         <Note tone="neutral">{versionText.summary.retired}</Note>
       )}

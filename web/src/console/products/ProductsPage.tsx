@@ -7,7 +7,6 @@ import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import { ChangeWarnings, WarningList, type Changed } from '../../problems/Warnings.tsx'
 import { useLatest } from '../../ui/hooks.ts'
-import { forgetImages } from '../collection/additions.ts'
 import { NewProduct } from '../start/NewProduct.tsx'
 import { ErrorText, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -127,7 +126,6 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
             notes={notes}
             taken={names.filter((it) => find(it).active || edited.includes(it))}
             onBegun={(beginning) => {
-              forgetImages(beginning.name)
               setBeginnings([beginning, ...beginnings])
               leaveForm(linkTo(beginning.name))
             }}

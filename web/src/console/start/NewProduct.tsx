@@ -1,26 +1,28 @@
-import { ArrowLeft, Camera, Grid3x3, ImagePlus } from 'lucide-react'
-import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
+import { ArrowLeft, Grid3x3 } from 'lucide-react'
+import { useState, type ReactNode } from 'react'
 import { href, navigate, type Params } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
+import { addImages, forgetImages } from '../collection/additions.ts'
 import { ImportProduct } from '../products/Archive.tsx'
 import type { Beginning } from '../products/ChecksTab.tsx'
 import { CheckCards, CheckChoices, type CheckKind } from '../products/editor/CheckCards.tsx'
 import { firstEdit } from '../products/editor/firstEdit.ts'
 import { texts as editorTexts } from '../products/editor/i18n/index.ts'
+import { factsOf, parseRecipe } from '../products/editor/recipe.ts'
 import { checksOf } from '../products/editor/toolKinds.ts'
 import { FromModel } from '../products/FromModel.tsx'
-import type { Template } from '../products/try/api.ts'
+import { filesIn, type Template, type TestImage } from '../products/try/api.ts'
+import { FileThumbnail } from '../products/try/Filmstrip.tsx'
+import { ImageChooser } from '../products/try/ImageChooser.tsx'
 import type { StationName } from '../stations/api.ts'
 import { sampleProduct } from '../teach/api.ts'
-import { sampleFromFile, type Sample } from '../teach/samples.ts'
 import { TeachProduct } from '../teach/TeachProduct.tsx'
 import { UnfinishedTeaching } from '../teach/UnfinishedTeaching.tsx'
-import { droppedFiles, imageTypes } from '../products/try/files.ts'
-import { SkippedFiles, useImageSelection } from '../products/try/SkippedFiles.tsx'
 import { ErrorText, Field, Page } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { linkTo, type Tab, type User } from '../versions/api.ts'
 import { CameraImage } from './CameraImage.tsx'
+import { readFirstImages, type FirstImages } from './firstImages.ts'
 import { texts } from './i18n/index.ts'
 import { ModelChoice } from './ModelChoice.tsx'
 import './style.css'
@@ -40,40 +42,49 @@ interface Props {
   onCreated(name: string, station?: StationName, tab?: Tab): void
 }
 
-/** Asks for a name, one image, and what to check. Only the user and the URL decide what it shows, never the node. */
+/** Asks for a name, the first images, and what to check. Only the user and the URL decide what it shows, never the node. */
 export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: Props) {
   const text = useTexts(texts)
   const { question } = useTexts(editorTexts)
   const request = useRequest()
   const [name, setName] = useState('')
-  const [image, setImage] = useState<Sample & { file: File; optics?: Template['optics'] }>()
+  const [images, setImages] = useState<FirstImages & { optics?: Template['optics'] }>()
   const station =
     params.line && params.station ? { line: params.line, station: params.station } : undefined
   const [wantsCamera, setWantsCamera] = useState<boolean>()
   const showsCamera = wantsCamera ?? Boolean(station)
   const step = (more: Params = {}) => ({ new: 'true', ...station, ...more })
 
-  const take = (file: File, optics?: Template['optics']) =>
+  const take = (chosen: TestImage[], optics?: Template['optics']) =>
     request.run(async () => {
-      const sample = await sampleFromFile(file).catch(() => undefined)
-      if (!sample) throw new Error(text.unreadable(file.name))
-      setImage({ ...sample, file, optics })
+      const read = await readFirstImages(filesIn(chosen), text)
+      setImages({ ...read, optics })
+      setName((typed) => typed || read.name)
       setWantsCamera(false)
     })
+  // The card adds the images. They stay with the product if the engineer then chooses another check of that card.
+  const isFirstStep = !params.check
   const beginInEditor = (check: CheckKind) =>
     request.run(async () => {
-      const { file, optics } = image!
-      const blank = await firstEdit(name, file, optics)
+      const { all, count, label, template, optics } = images!
+      const blank = await firstEdit(name, template, optics)
+      // A single image is only the template.
+      if (count > 1 && isFirstStep) {
+        const labelling = check === 'kind' ? { byClass: true } : { label }
+        await addImages(name, all, { ...factsOf(parseRecipe(blank.yaml)!, 'part'), ...labelling })
+      }
       onBegun({ name, check, station, blank })
     })
   const choose = (check: CheckKind) => {
+    if (isFirstStep) forgetImages(name)
+    if (isFirstStep && check === 'surface') void addImages(name, images!.all, { label: 'good' })
     if (check === 'surface' || check === 'model') navigate('products', step({ check, name }))
     else beginInEditor(check)
   }
 
   if (params.check && params.name) {
     const { check, model, name: product } = params
-    const first = product === name ? image?.file : undefined
+    const first = product === name ? images?.template : undefined
     const created = (it: string, tab?: Tab) => onCreated(it, station, tab)
     const actions = (
       <>
@@ -97,7 +108,8 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
           <TeachProduct
             key={product}
             name={product}
-            {...{ first, station }}
+            {...{ user, station }}
+            isTaken={taken.includes(product)}
             rendered={product === sampleProduct}
             onCreated={created}
           />
@@ -135,9 +147,10 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
     </>
   )
   return (
-    <Page className="start" title={text.title} actions={!image && actions}>
+    <Page className="start" title={text.title} actions={!images && actions}>
       {notes}
       <UnfinishedTeaching
+        taken={taken}
         onContinue={(it) => navigate('products', step({ check: 'surface', name: it }))}
       />
       <div className="card start-product">
@@ -149,16 +162,29 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
             onChange={({ target }) => setName(target.value.toLowerCase().replaceAll(' ', '-'))}
           />
         </Field>
-        <FirstImage image={image} onFile={take}>
+        <ImageChooser
+          name={text.images}
+          labelledAs="good"
+          replaces
+          prompt={
+            <>
+              {images && <FileThumbnail file={images.template} width={400} />}
+              <div>
+                <b>{text.images}</b>
+                <p className="muted">{images?.description ?? text.imagesHint}</p>
+              </div>
+            </>
+          }
+          onChosen={take}
+        >
           <button
             className="button-secondary"
             aria-expanded={showsCamera}
             onClick={() => setWantsCamera(!showsCamera)}
           >
-            <Camera size={16} aria-hidden />
             {text.fromCamera}
           </button>
-        </FirstImage>
+        </ImageChooser>
       </div>
       <ErrorText error={request.error} />
       {showsCamera && (
@@ -168,79 +194,18 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
             setWantsCamera(true)
             navigate('products', { new: 'true', ...it }, true)
           }}
-          onImage={take}
+          onImage={(file, optics) => take([{ file }], optics)}
         />
       )}
       <div className="heading start-question">
         <h2>{question}</h2>
         <p className="muted" role="status">
-          {!(hasName && image) && text.incomplete}
+          {!(hasName && images) && text.incomplete}
         </p>
       </div>
-      <fieldset disabled={!hasName || !image || request.busy}>
+      <fieldset disabled={!hasName || !images || request.busy}>
         <CheckCards onChosen={choose} />
       </fieldset>
     </Page>
-  )
-}
-
-function FirstImage({
-  image,
-  children,
-  onFile,
-}: {
-  image?: Sample
-  children: ReactNode
-  onFile(file: File): void
-}) {
-  const text = useTexts(texts)
-  const input = useRef<HTMLInputElement>(null)
-  const canvas = useRef<HTMLCanvasElement>(null)
-  useEffect(() => {
-    if (image) canvas.current!.getContext('2d')!.drawImage(image.preview, 0, 0)
-  }, [image])
-  const { select, skipped } = useImageSelection(1)
-  const onDrop = (event: DragEvent) => {
-    event.preventDefault()
-    void droppedFiles(event.dataTransfer).then((files) => {
-      const [file] = select(files)
-      if (file) onFile(file)
-    })
-  }
-  return (
-    <div className="drop-zone" onDragOver={(event) => event.preventDefault()} onDrop={onDrop}>
-      {image ? (
-        <canvas
-          key={image.id}
-          ref={canvas}
-          width={image.preview.width}
-          height={image.preview.height}
-        />
-      ) : (
-        <ImagePlus size={28} aria-hidden />
-      )}
-      <div className="grow">
-        <b>{text.image}</b>
-        <p className="muted">
-          {image ? `${image.name} · ${image.width} × ${image.height} px` : text.imageHint}
-        </p>
-      </div>
-      <button className="button-secondary" onClick={() => input.current!.click()}>
-        {text.chooseFile}
-      </button>
-      {children}
-      <input
-        ref={input}
-        hidden
-        type="file"
-        accept={imageTypes}
-        aria-label={text.image}
-        onChange={({ target }) => {
-          if (target.files?.length) onFile(target.files[0])
-          target.value = '' // so that the same file can be chosen again
-        }}
-      />
-      <SkippedFiles skipped={skipped} />
-    </div>
   )
 }

@@ -1,10 +1,11 @@
 import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
 import type { Box, Point } from '../../wire.gen.ts'
+import { ErrorText } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { OutlineShade, Preview } from './Preview.tsx'
-import type { Sample } from './samples.ts'
+import { useSize, type Sample } from './samples.ts'
 
 const tapPixels = 2
 
@@ -53,8 +54,10 @@ export function toggleObject(boxes: Box[], objects: Box[], at: Point): Box[] {
 export function BoxEditor(props: Props) {
   const { sample, boxes, guess, objects = [], outline, labels, onChange, onDrawn } = props
   const text = useTexts(texts)
-  const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
+  const { size, error } = useSize(sample)
+  if (!size) return <ErrorText error={error} />
+  const { width, height } = size
   const dragEnd = (event: PointerEvent) => {
     const bounds = event.currentTarget.getBoundingClientRect()
     const scale = (share: number, side: number) =>
@@ -82,7 +85,7 @@ export function BoxEditor(props: Props) {
   return (
     <>
       <div className="teach-regions">
-        <Preview sample={sample} />
+        <Preview {...{ sample, size }} />
         <svg
           viewBox={`0 0 ${width} ${height}`}
           preserveAspectRatio="none"
@@ -92,7 +95,7 @@ export function BoxEditor(props: Props) {
           onPointerMove={(event) => drag && setDrag({ ...drag, ...dragEnd(event) })}
           onPointerCancel={() => setDrag(undefined)}
         >
-          <OutlineShade sample={sample} outline={outline} />
+          <OutlineShade size={size} outline={outline} />
           {objects.map((box, i) => (
             <rect key={i} className="object" {...rectOf(box)} />
           ))}

@@ -2,10 +2,11 @@ import { useEffect, useState } from 'react'
 import { hasFullImage } from '../../api/images.ts'
 import { inPageWords } from '../../problems/pageWords.ts'
 import { useLatest } from '../../ui/hooks.ts'
+import type { TestImage } from '../products/try/api.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { listFrames, type Camera } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { sampleFromFrame, type Sample } from './samples.ts'
+import { imageOfFrame } from './samples.ts'
 
 const series = 20
 /** Milliseconds. */
@@ -15,14 +16,14 @@ interface Props {
   camera: Camera
   /** Bad parts are placed by hand, so there is no series of them. */
   bad?: boolean
-  onSample(sample: Sample): void
+  onImage(image: TestImage): void
   onProblem(text: string): void
   /** See useTeaching. */
   expectImages(): () => void
 }
 
 /** Collects the frames that a camera sends from now on: a series from a running belt, or one for each part. */
-export function Capture({ camera, bad, onSample, onProblem, expectImages }: Props) {
+export function Capture({ camera, bad, onImage, onProblem, expectImages }: Props) {
   const text = useTexts(texts)
   const [missing, setMissing] = useState(0)
   const [wanted, setWanted] = useState(0)
@@ -48,11 +49,11 @@ export function Capture({ camera, bad, onSample, onProblem, expectImages }: Prop
           if (seen.has(result.id)) continue
           if (left === 0 || result.image?.state === 'IMAGE_STATE_PENDING') break
           const isKept = hasFullImage(result)
-          const sample = isKept && (await sampleFromFrame(result).catch(() => undefined))
+          const image = isKept && (await imageOfFrame(result).catch(() => undefined))
           if (cancelled) return
           seen.add(result.id)
-          if (sample) {
-            onSample(sample)
+          if (image) {
+            onImage(image)
             setMissing(--left)
           } else {
             // Frames are recorded in any order, so the list starts early. Only such frames could fill it.

@@ -8,7 +8,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { texts } from './i18n/index.ts'
 import { OutlineShade, Preview } from './Preview.tsx'
-import type { Sample } from './samples.ts'
+import { useSize, type Sample } from './samples.ts'
 import type { Settings, Teaching } from './useTeaching.ts'
 
 /** As teach.MinDefectPixels. */
@@ -90,11 +90,13 @@ export function ModelInput({ report, teaching, pxPerMm }: Props & { pxPerMm?: nu
 }
 
 function Shaded({ sample, outline }: { sample: Sample; outline: Point[] }) {
+  const { size } = useSize(sample)
+  if (!size) return <div />
   return (
     <div className="teach-regions">
       <Preview sample={sample} />
-      <svg viewBox={`0 0 ${sample.width} ${sample.height}`} aria-hidden="true">
-        <OutlineShade sample={sample} outline={outline} />
+      <svg viewBox={`0 0 ${size.width} ${size.height}`} aria-hidden="true">
+        <OutlineShade size={size} outline={outline} />
       </svg>
     </div>
   )
@@ -170,7 +172,7 @@ export function InspectedArea({ report, teaching }: Props) {
   const text = useTexts(texts)
   const { align, inspected, inspectedImage, maxAngleDeg } = report
   const { settings } = teaching
-  const sample = teaching.samples.find(({ id }) => id === teaching.answer?.ids[inspectedImage])
+  const sample = teaching.samples.find(({ id }) => id === teaching.answer?.items[inspectedImage])
   const offer = (label: string, change: Partial<Settings>) => (
     <TeachWith teaching={teaching} change={change} label={label} />
   )

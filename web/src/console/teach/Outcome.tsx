@@ -28,6 +28,7 @@ interface Props {
 /** The progress of teaching a model, and then what it finds and misses. */
 export function Outcome({ teaching, pxPerMm }: Props) {
   const { running, answer, tour } = teaching
+  const shown = teaching.samples.find(({ id }) => id === tour?.ids[tour.at])
   const top = useRef<HTMLDivElement>(null)
   useEffect(() => {
     top.current?.scrollIntoView({ block: 'nearest' })
@@ -43,7 +44,8 @@ export function Outcome({ teaching, pxPerMm }: Props) {
           )}
         </div>
       )}
-      {tour && <SampleDialog teaching={teaching} />}
+      {shown && <SampleDialog teaching={teaching} sample={shown} />}
+      {teaching.reasonDialog}
     </>
   )
 }
@@ -70,7 +72,7 @@ function Progress({ teaching }: { teaching: Teaching }) {
         at={at}
         share={isCounting ? done / total : undefined}
       />
-      {teaching.request.uploaded === 1 && !teaching.isUnstored && (
+      {teaching.request.uploaded === 1 && teaching.isSaved && (
         <p className="muted">{text.mayClose}</p>
       )}
     </Card>
@@ -80,12 +82,12 @@ function Progress({ teaching }: { teaching: Teaching }) {
 function Findings({ report, teaching, pxPerMm }: Props & { report: TeachingReport }) {
   const text = useTexts(texts)
   const { badParts, found, fallback, thresholdRise: rise } = report
-  const { good, bad, selected, screened } = teaching
+  const { good, bad, samples: all, screened } = teaching
   const missesMany = (badParts - found) / badParts > maxMissed
   const needed = badPartsNeeded(badParts - found)
-  const doubtful = selected.filter((sample) => screened(sample)?.doubtful)
+  const doubtful = all.filter((sample) => screened(sample)?.doubtful)
   const isMisjudged = (sample: Sample) => screened(sample)?.misjudged
-  const leftOut = selected.filter((sample) => screened(sample)?.learned === false)
+  const leftOut = all.filter((sample) => screened(sample)?.learned === false)
   const unmarked = bad.filter(({ boxes }) => boxes.length === 0)
   const tour = (label: (n: number) => string, samples: Sample[]) =>
     samples.length > 0 && (

@@ -1,50 +1,37 @@
 import { useEffect, useRef, useState } from 'react'
 import { Dialog } from '../../ui/Dialog.tsx'
+import type { Size } from '../../viewer/geometry.ts'
 import type { Box } from '../../wire.gen.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { texts } from './i18n/index.ts'
 import { Caption, Preview } from './Preview.tsx'
-import { enlarge, type Sample } from './samples.ts'
+import { useSize, type Sample } from './samples.ts'
 import type { Teaching } from './useTeaching.ts'
 
-const inWholePixels = (box: Box, { width, height }: Sample): Box => ({
+const inWholePixels = (box: Box, size?: Size): Box => ({
   x1: Math.max(Math.floor(box.x1), 0),
   y1: Math.max(Math.floor(box.y1), 0),
-  x2: Math.min(Math.ceil(box.x2), width),
-  y2: Math.min(Math.ceil(box.y2), height),
+  x2: Math.min(Math.ceil(box.x2), size?.width ?? Infinity),
+  y2: Math.min(Math.ceil(box.y2), size?.height ?? Infinity),
 })
 
-/** The sample with its small preview, until the large one has arrived. */
-function useEnlarged(sample: Sample) {
-  const [large, setLarge] = useState<{ id: number; preview?: ImageBitmap; error?: string }>()
-  const { id } = sample
-  useEffect(() => {
-    let shown = true
-    enlarge(sample).then(
-      (preview) => shown && setLarge({ id, preview }),
-      (error: Error) => shown && setLarge({ id, error: error.message }),
-    )
-    return () => {
-      shown = false
-    }
-  }, [id])
-  const own = large?.id === id ? large : undefined
-  return { enlarged: { ...sample, preview: own?.preview ?? sample.preview }, error: own?.error }
-}
-
 /** Shows the samples of a tour one by one. Of a bad part, it asks where the defect is. */
-export function SampleDialog({ teaching }: { teaching: Teaching }) {
+export function SampleDialog({ teaching, sample }: { teaching: Teaching; sample: Sample }) {
   const text = useTexts(texts)
   const { ids, at } = teaching.tour!
-  const sample = teaching.samples.find(({ id }) => id === ids[at])!
-  const { enlarged, error } = useEnlarged(sample)
+  const { size, error } = useSize(sample)
+  // The boxes are saved when the engineer leaves the image, so that correcting a slip needs no reason.
+  const [drawn, setDrawn] = useState<{ id: string; boxes: Box[] }>()
+  const boxes = drawn?.id === sample.id ? drawn.boxes : sample.boxes
+  const leave = (step: number, marks = boxes) => teaching.leave(sample, marks, step)
   const screened = teaching.screened(sample)
   const isBad = sample.label === 'bad'
-  const isUnmarked = isBad && sample.boxes.length === 0
-  const guess = isUnmarked && screened?.guess ? inWholePixels(screened.guess, sample) : undefined
-  const objects = teaching.objectsOf(sample).map((box) => inWholePixels(box, sample))
+  const isUnmarked = isBad && boxes.length === 0
+  const inImage = (box: Box) => inWholePixels(box, size)
+  const guess = isUnmarked && screened?.guess ? inImage(screened.guess) : undefined
+  const objects = teaching.objectsOf(sample).map(inImage)
   const hints =
     objects.length > 0 ? text.objectHints : { guess: text.guessHint, draw: text.drawHint }
 
@@ -59,7 +46,7 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
       title={isBad ? text.whereIsIt : sample.name}
       className="teach-sample"
       persistent
-      onClose={() => teaching.show([])}
+      onClose={() => leave(0)}
     >
       {isBad && (
         <Note tone={isSuspect ? 'warning' : 'neutral'}>
@@ -75,40 +62,38 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
       {screened?.doubtful && <p className="hint">{text.lookAtPart}</p>}
       <div
         className="teach-stage"
-        style={{ maxWidth: `max(320px, ${(56 * sample.width) / sample.height}vh)` }}
+        style={size && { maxWidth: `max(320px, ${(56 * size.width) / size.height}vh)` }}
       >
         <Caption sample={sample} screened={screened} />
         {isBad ? (
           <BoxEditor
-            sample={enlarged}
-            boxes={sample.boxes}
-            {...{ guess, objects }}
+            {...{ sample, boxes, guess, objects }}
             labels={{ box: text.box, add: text.addBox }}
-            onChange={(boxes) => teaching.change(sample.id, { boxes })}
+            onChange={(to) => setDrawn({ id: sample.id, boxes: to })}
             onDrawn={focus}
           />
         ) : (
-          <Preview sample={enlarged} screened={screened} />
+          size && <Preview {...{ sample, screened, size }} />
         )}
       </div>
-      <ErrorText error={error} />
+      <ErrorText error={error || teaching.correction.error} />
       <div className="button-row">
         <p className="grow" role="status">
           {text.position(at + 1, ids.length)}
         </p>
-        <button className="button-secondary" onClick={() => teaching.show([])}>
+        <button className="button-secondary" onClick={() => leave(0)}>
           {text.close}
         </button>
-        <button className="button-secondary" disabled={at === 0} onClick={teaching.back}>
+        <button className="button-secondary" disabled={at === 0} onClick={() => leave(-1)}>
           {text.back}
         </button>
         {guess && (
-          <button className="button-secondary" onClick={() => teaching.next([])}>
+          <button className="button-secondary" onClick={() => leave(1, [])}>
             {text.noBox}
           </button>
         )}
         {isSuspect && (
-          <button className="button-secondary" onClick={() => teaching.next([guess])}>
+          <button className="button-secondary" onClick={() => leave(1, [guess])}>
             {text.defectIsThere}
           </button>
         )}
@@ -117,7 +102,7 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
           disabled={isSuspect}
           className="button-primary"
           onKeyDown={(event) => event.repeat && event.preventDefault()} // a held key would accept unseen guesses
-          onClick={() => teaching.next(guess ? [guess] : sample.boxes)}
+          onClick={() => leave(1, guess ? [guess] : boxes)}
         >
           {guess && !isSuspect ? text.acceptGuess : text.next} <kbd aria-hidden="true">Enter</kbd>
         </button>

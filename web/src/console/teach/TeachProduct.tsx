@@ -1,17 +1,19 @@
-import { ImagePlus } from 'lucide-react'
-import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { gateErrorOf } from '../../api/http.ts'
 import { call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import type { Work } from '../../ui/hooks.ts'
-import { droppedFiles, imageTypes, inOrder } from '../products/try/files.ts'
-import { useLabelledFiles, type LabelledImage } from '../products/try/folders.tsx'
+import { AddLabelled } from '../collection/AddImages.tsx'
+import { forgetImages } from '../collection/additions.ts'
+import { useStripImages } from '../collection/useStripImages.ts'
+import type { TestImage } from '../products/try/api.ts'
+import type { Label } from '../products/try/folders.ts'
 import { releaseWith } from '../thresholds/api.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import type { Tab } from '../versions/api.ts'
+import type { Tab, User } from '../versions/api.ts'
 import {
   assignStation,
   fetchRenderedPart,
@@ -21,10 +23,9 @@ import {
 } from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { Capture } from './Capture.tsx'
-import { EarlierImages } from './EarlierImages.tsx'
 import { texts } from './i18n/index.ts'
 import { Outcome } from './Outcome.tsx'
-import { sampleFromFile } from './samples.ts'
+import { useSize } from './samples.ts'
 import { SettingsFields } from './SettingsFields.tsx'
 import './style.css'
 import { advisedImages, Tiles } from './Tiles.tsx'
@@ -37,8 +38,9 @@ const firstBadPart = 1000
 
 interface Props {
   name: string
-  /** Becomes the first good image. */
-  first?: File
+  user: User
+  /** Another product has this name, so its images must keep their protection. */
+  isTaken: boolean
   /** The station that gets the product, and whose camera is chosen. Without it, the form offers all cameras. */
   station?: StationKey
   /** Fills the form with rendered parts. */
@@ -50,7 +52,7 @@ interface Props {
 /** The form that teaches a new product from good and bad parts. It belongs into a Page. */
 export const TeachProduct = (props: Props) => <Form key={props.name} {...props} />
 
-function Form({ name, first, station, rendered, onCreated }: Props) {
+function Form({ name, user, isTaken, station, rendered, onCreated }: Props) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const cameras = useCameras(station)
@@ -75,32 +77,35 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       ...work,
     })
   }
-  const teaching = useTeaching({ product: name, send: post })
-  const { request, samples, selected, good, answer, settings, isCurrent, isRestored } = teaching
+  const collection = useStripImages({ name, user, isStored: true, facts: {}, otherKeys: [] })
+  const teaching = useTeaching({ collection, isReleased: isTaken, onlyOwn: true, send: post })
+  const { request, samples, earlier, good, bad, answer, settings, isCurrent, isLoading } = teaching
   const { ignore, outline } = settings
   const isTaught = isCurrent && !!answer?.report
-  const warned = selected.filter((sample) => teaching.screened(sample)?.warnings.length).length
+  const warned = samples.filter((sample) => teaching.screened(sample)?.warnings.length).length
   const hidden = (isCurrent && answer?.hiddenShare) || 0
   const acceptHidden = hidden > 0 && acceptedKey === teaching.key
   const mustAccept = hidden > 0 && !acceptHidden
   const acceptsObjections = overriddenKey === teaching.key
   const complete = teaching.hasEnough
-  const pxPerMm = useScale(camera, good[0])
+  const pxPerMm = useScale(camera, useSize(camera && good[0]).size)
 
-  const addRendered = (label: 'good' | 'bad', from: number, count: number) =>
+  const add = (images: TestImage[], label: Label) =>
+    void collection.add(images, { label, use: 'IMAGE_USE_TEACHING' })
+  const addRendered = (label: Label, from: number, count: number) =>
     request.run(async () => {
+      const images: TestImage[] = []
       for (let n = from; n < from + count; n++) {
-        teaching.add(await sampleFromFile(await fetchRenderedPart(label, n)), label)
+        images.push({ file: await fetchRenderedPart(label, n) })
       }
+      add(images, label)
     })
   const filled = useRef(false)
   useEffect(() => {
-    if (!isRestored || filled.current || !(rendered || first)) return
+    if (!rendered || isLoading || filled.current) return
     filled.current = true
-    if (teaching.isResumed) return // the image may have been chosen for another product
-    if (rendered) addRendered('good', 0, advisedImages)
-    else teaching.addFirst(first!)
-  }, [isRestored, rendered, first])
+    if (samples.length === 0) addRendered('good', 0, advisedImages)
+  }, [isLoading])
 
   /** Returns what went wrong after the release, which no longer keeps the product from being created. */
   const tidyUp = async () => {
@@ -108,7 +113,8 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       const other = place && (await assignStation(place, name, operator))
       if (other) throw new Error(text.otherRecipe(other))
     }
-    const steps = [assign(), teaching.finish(), removeAttempts(name, operator)]
+    teaching.close()
+    const steps = [assign(), teaching.removeUnlearned(), removeAttempts(name, operator)]
     return (await Promise.allSettled(steps)).flatMap((it) =>
       it.status === 'rejected' ? (it.reason as Error).message : [],
     )
@@ -136,6 +142,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       const { draft: id } = await post(answer!.params, work, settings, false)
       await release(id)
       const problems = await tidyUp()
+      forgetImages(name, ({ joinedAt }) => joinedAt)
       setNextTab(tab)
       if (problems.length > 0) setNotes(problems)
       else onCreated(name, tab)
@@ -144,7 +151,7 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
   const intro = rendered ? text.rendered : text.intro
   const statusText = () => {
     if (request.busy) return text.working
-    if (teaching.isLoading) return text.arriving
+    if (isLoading) return text.arriving
     if (!complete) return text.incomplete
     if (!isCurrent) return ''
     if (mustAccept) return text.hidesMost
@@ -186,7 +193,16 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
         event.preventDefault()
       }}
     >
-      <EarlierImages teaching={teaching} />
+      {earlier.length > 0 && !isLoading && !isTaken && (
+        <Note tone="warning">
+          <div className="button-row">
+            <p className="grow">{text.earlierImages(earlier.length)}</p>
+            <button className="button-secondary" onClick={() => teaching.remove(earlier)}>
+              {text.removeEarlier}
+            </button>
+          </div>
+        </Note>
+      )}
       <Outcome teaching={teaching} pxPerMm={pxPerMm} />
       {hidden > 0 && (
         <label className="check hint">
@@ -201,37 +217,35 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
       <div className="teach-columns" inert={request.busy}>
         <Card
           title={text.images}
-          actions={samples.length > 0 && <b>{text.chosen(selected.length, samples.length)}</b>}
+          actions={samples.length > 0 && <b>{text.counts(good.length, bad.length)}</b>}
         >
           <p className="muted">{answer ? text.checkedHint : intro}</p>
-          {(['good', 'bad'] as const).map((label) => (
-            <DropZone
-              key={label}
-              label={label}
-              onImages={(images) => void teaching.loadLabelled(images)}
-            >
-              {camera && (
-                <Capture
-                  key={cameraLabel}
-                  camera={camera}
-                  bad={label === 'bad'}
-                  onSample={(sample) => teaching.add(sample, label)}
-                  onProblem={teaching.setProblem}
-                  expectImages={teaching.expectImages}
-                />
-              )}
-              {rendered && label === 'bad' && (
-                <button
-                  className="button-secondary"
-                  onClick={() =>
-                    addRendered(label, firstBadPart + samples.length, renderedBadParts)
-                  }
-                >
-                  {text.renderBad(renderedBadParts)}
-                </button>
-              )}
-            </DropZone>
-          ))}
+          <AddLabelled onChosen={add}>
+            {(label) => (
+              <>
+                {camera && (
+                  <Capture
+                    key={cameraLabel}
+                    camera={camera}
+                    bad={label === 'bad'}
+                    onImage={(image) => add([image], label)}
+                    onProblem={teaching.setProblem}
+                    expectImages={teaching.expectImages}
+                  />
+                )}
+                {rendered && label === 'bad' && (
+                  <button
+                    className="button-secondary"
+                    onClick={() =>
+                      addRendered(label, firstBadPart + samples.length, renderedBadParts)
+                    }
+                  >
+                    {text.renderBad(renderedBadParts)}
+                  </button>
+                )}
+              </>
+            )}
+          </AddLabelled>
           <Tiles teaching={teaching} />
         </Card>
         <div className="teach-side">
@@ -317,60 +331,6 @@ function Form({ name, first, station, rendered, onCreated }: Props) {
           {submitLabel()}
         </button>
       </div>
-    </div>
-  )
-}
-
-function DropZone(props: {
-  label: 'good' | 'bad'
-  children: ReactNode
-  onImages(images: Promise<LabelledImage[]>): void
-}) {
-  const { label, children } = props
-  const { labelFiles, remarks } = useLabelledFiles()
-  const onFiles = (files: File[]) => props.onImages(labelFiles(files, label))
-  const text = useTexts(texts)
-  const picker = useRef<HTMLInputElement>(null)
-  const folderPicker = useRef<HTMLInputElement>(null)
-  const onDrop = (event: DragEvent) => {
-    event.preventDefault()
-    void droppedFiles(event.dataTransfer).then(onFiles)
-  }
-  return (
-    <div className={`drop-zone for-${label}`} onDrop={onDrop}>
-      <ImagePlus size={22} />
-      <span className="grow">{text.drop[label]}</span>
-      <button className="button-secondary" onClick={() => picker.current!.click()}>
-        {text.choose}
-      </button>
-      <button className="button-secondary" onClick={() => folderPicker.current!.click()}>
-        {text.chooseFolder}
-      </button>
-      {children}
-      {remarks}
-      <input
-        ref={folderPicker}
-        type="file"
-        aria-label={text.folderOf[label]}
-        {...{ webkitdirectory: '' }}
-        hidden
-        onChange={(event) => {
-          onFiles(inOrder([...event.target.files!]))
-          event.target.value = ''
-        }}
-      />
-      <input
-        ref={picker}
-        type="file"
-        accept={imageTypes}
-        aria-label={text.imagesOf[label]}
-        multiple
-        hidden
-        onChange={(event) => {
-          onFiles([...event.target.files!])
-          event.target.value = ''
-        }}
-      />
     </div>
   )
 }

@@ -1,3 +1,6 @@
+import { isDue, isDueForTeaching } from '../collection/additions.ts'
+import { ImageNotes } from '../collection/ImageNotes.tsx'
+import { ErrorText } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { Caption, Preview } from './Preview.tsx'
@@ -26,12 +29,16 @@ export function Tiles({
           {problem}
         </p>
       )}
-      {teaching.isUnstored && <p className="hint">{text.unstored}</p>}
+      <ImageNotes
+        product={teaching.product}
+        sends={teaching.isReleased ? isDue : isDueForTeaching}
+      />
+      <ErrorText error={teaching.correction.error} />
       <ul className="teach-tiles">
         {samples
           .toSorted(
             (a, b) =>
-              Number(!!a.isReserved) - Number(!!b.isReserved) ||
+              Number(a.isReserved) - Number(b.isReserved) ||
               warnings(b) - warnings(a) ||
               isBad(b) - isBad(a) ||
               doubt(b) - doubt(a),
@@ -51,27 +58,33 @@ export function Tiles({
 function Tile({ sample, teaching }: { sample: Sample; teaching: Teaching }) {
   const text = useTexts(texts)
   const screened = teaching.screened(sample)
-  const shown = screened?.learned === false && teaching.isCurrent ? 'out' : sample.label
-  const boxes = sample.label === 'bad' ? sample.boxes : undefined
+  const isLeftOut = screened?.learned === false && teaching.isCurrent
   return (
-    <li className={`is-${shown} ${screened?.warnings.length ? 'warned' : ''}`}>
+    <li
+      className={`is-${isLeftOut ? 'out' : sample.label} ${screened?.warnings.length ? 'warned' : ''}`}
+    >
       <button title={text.enlarge} onClick={() => teaching.show([sample])}>
-        <Preview sample={sample} screened={screened} boxes={boxes} />
+        <Preview sample={sample} screened={screened} boxes={sample.boxes} />
       </button>
       <Caption sample={sample} screened={screened} />
       {sample.isReserved && <span className="muted">{text.reserved}</span>}
+      {isLeftOut && <span className="muted">{text.notTaught}</span>}
       <div className="teach-choice" role="group" aria-label={sample.name}>
-        {(['good', 'bad', 'out'] as const).map((label) => (
+        {(['good', 'bad'] as const).map((label) => (
           <button
             key={label}
             className="tool-button"
-            aria-pressed={label === shown}
-            disabled={label === sample.label && label !== shown}
-            onClick={() => teaching.change(sample.id, { label })}
+            aria-pressed={label === sample.label}
+            onClick={() => teaching.relabel(sample, label)}
           >
             {text.labels[label]}
           </button>
         ))}
+        {sample.isOwn && (
+          <button className="tool-button" onClick={() => teaching.remove([sample.id])}>
+            {text.remove}
+          </button>
+        )}
       </div>
     </li>
   )

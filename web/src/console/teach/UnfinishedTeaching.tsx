@@ -1,34 +1,41 @@
-import { useEffect, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest } from '../../ui/hooks.ts'
+import { forgetImages } from '../collection/additions.ts'
+import { readItems } from '../collection/items.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { removeAttempts } from './api.ts'
+import { removeAttempts, removeItems } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { removeItems } from './teachingImages.ts'
-import { forget, ownItems, unfinishedProducts } from './storage.ts'
+import { restore, save, unfinishedProducts, type Owner } from './storage.ts'
+
+interface Props {
+  /** The names of the products that exist. */
+  taken: string[]
+  onContinue(name: string): void
+}
 
 /** Offers to go on with each new product that this user has begun to teach in this browser. */
-export function UnfinishedTeaching({ onContinue }: { onContinue(name: string): void }) {
+export function UnfinishedTeaching({ taken, onContinue }: Props) {
   const { operator } = useApp()
   const user = ownerOf(operator)
   const request = useRequest()
   const text = useTexts(texts)
-  const [names, setNames] = useState<string[]>([])
-  const list = () => void unfinishedProducts(user).then(setNames, () => setNames([]))
-  useEffect(list, [user])
+  const names = unfinishedProducts(user).filter((it) => !taken.includes(it))
   const discard = (name: string) =>
     request.run(async () => {
+      const owner: Owner = [user, name, '']
       // If somebody has released a product of this name in the meantime, the images may be its own.
       const { recipes } = await call('GET /v1/recipes')
       if (!recipes.some(({ ref }) => ref?.name === name)) {
-        await removeItems({ name, by: operator }, await ownItems([user, name, '']))
+        const ids = (await readItems(name)).map(({ id }) => id)
+        const own = ids.filter((id) => restore(owner)?.own.includes(id))
+        await removeItems(name, own, operator)
+        forgetImages(name)
         await removeAttempts(name, operator)
       }
-      await forget([user, name, ''])
-      list()
+      save(owner)
     })
   return names.map((name) => (
     <Note key={name} tone="neutral">

@@ -12,9 +12,6 @@ export interface Camera extends StationKey {
   camera: string
 }
 
-/** A file, or the result id of a camera's frame. */
-export type ImageSource = File | string
-
 /** The part of a request that a form's samples and settings decide, for a product as for a tool. */
 export type TeachingParams = Pick<
   TeachCollectionRequest,
@@ -42,6 +39,22 @@ export async function removeAttempts(name: string, by: string): Promise<void> {
       body: { by, reason: 'an attempt that was not released' },
     })
   }
+}
+
+/** The reason that the audit log gets for a change of an image that protects no release yet. */
+export const beforeRelease = 'corrected before the first release'
+
+export async function removeItems(
+  name: string,
+  items: string[],
+  by: string,
+  reason = beforeRelease,
+) {
+  if (items.length === 0) return
+  await call('POST /v1/testsets/{name}/items/remove', {
+    path: { name },
+    body: { items, by, reason },
+  })
 }
 
 /** Lists results, setup frames among them. */

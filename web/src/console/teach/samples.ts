@@ -1,85 +1,50 @@
-// Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
-import { previewURL } from '../../api/images.ts'
+// The images of a product as teaching shows them.
+import { useMemo } from 'react'
 import { apiURL } from '../../api/routes.ts'
-import type { Box, Result } from '../../wire.gen.ts'
+import type { Size } from '../../viewer/geometry.ts'
+import type { Box, Result, TestItem } from '../../wire.gen.ts'
+import type { StripImage, TestImage } from '../products/try/api.ts'
+import type { Label } from '../products/try/folders.ts'
 import { decodeImage } from '../products/try/formats.ts'
-import { fetchFile, type ImageSource } from './api.ts'
+import { fetchImage } from '../products/try/Stage.tsx'
+import { useAnswer } from '../products/try/useAnswer.ts'
+import { fetchFile } from './api.ts'
 
-export type Label = 'good' | 'bad' | 'out'
-
-/** width and height are the upright original's, px. */
+/** A labelled image of the product's collection. */
 export interface Sample {
-  id: number
+  /** The id of the item. */
+  id: string
   name: string
-  source: ImageSource
-  checksum: number
-  preview: ImageBitmap
-  width: number
-  height: number
+  image: StripImage
+  item: TestItem
   label: Label
   /** Around the defects of a bad part. */
   boxes: Box[]
-  /** The class of the defect, if a folder or an annotation names it. */
-  class?: string
-  /** The image joins the collection for testing, and is not taught. */
-  isReserved?: boolean
-  /** The engineer has answered where the defect is, perhaps without a box. */
-  asked?: boolean
-  /** Of a frame that is sent as a file. */
-  serial: string
+  /** The image is reserved for testing, and is not taught. */
+  isReserved: boolean
+  /** This browser has added the image. */
+  isOwn: boolean
 }
 
-const previewWidth = 480
-const largeWidth = 1600
-/** Ids must differ from those of the samples that an earlier page has stored. */
-let count = 1000 * Date.now()
-
-export async function sampleFromFile(file: File): Promise<Sample> {
-  const whole = await decodeImage(file)
-  const { width, height } = whole
-  const preview = await createImageBitmap(whole, {
-    resizeWidth: Math.min(width, previewWidth),
-    resizeQuality: 'medium',
-  })
-  whole.close()
-  return {
-    id: ++count,
-    name: file.name,
-    source: file,
-    checksum: await checksumOf(file),
-    preview,
-    width,
-    height,
-    label: 'good',
-    boxes: [],
-    serial: '',
-  }
-}
-
-/** Whether an image was chosen twice, such as a product's first image, and later its whole folder. */
-export const isSameImage = (a: Sample, b: Sample) =>
-  a.source === b.source || (a.name === b.name && a.checksum === b.checksum)
-
-/** FNV-1a. Files of different folders can share their name, size and date. */
-async function checksumOf(file: File): Promise<number> {
-  const bytes = new Uint8Array(await file.arrayBuffer())
-  return bytes.reduce((sum, byte) => Math.imul(sum ^ byte, 0x01000193), 0x811c9dc5)
-}
-
-/** Gives a stored sample its preview again. */
-export async function restoreSample(sample: Omit<Sample, 'preview'>): Promise<Sample> {
-  const { source, name } = sample
+async function readSize({ id, image, item }: Sample): Promise<Size> {
+  // The node records the size only of raw pixels, and of frames that a model has seen.
+  if (item.image?.width) return item.image
+  const path = { name: image.stored!.testSet, id }
   const file =
-    source instanceof File ? source : await fetchFile(previewURL(source, previewWidth), name)
-  return { ...sample, preview: (await sampleFromFile(file)).preview }
+    'file' in image
+      ? image.file
+      : await fetchImage(apiURL('/v1/testsets/{name}/items/{id}/image', { path }))
+  const bitmap = await decodeImage(file)
+  const { width, height } = bitmap
+  bitmap.close()
+  return { width, height }
 }
 
-/** The image at a size at which a small defect shows. */
-export async function enlarge({ source, name, width }: Sample): Promise<ImageBitmap> {
-  const resizeWidth = Math.min(width, largeWidth)
-  const file =
-    source instanceof File ? source : await fetchFile(previewURL(source, resizeWidth), name)
-  return decodeImage(file, { resizeWidth, resizeQuality: 'high' })
+/** The size of a sample's upright original, in px. It is absent until it has been read. */
+export function useSize(sample?: Sample): { size?: Size; error?: string } {
+  const read = useMemo(() => sample && (() => readSize(sample)), [sample?.id])
+  const { value, pending, error } = useAnswer(read)
+  return { size: pending ? undefined : value, error }
 }
 
 const nameOf = ({ frame, key }: Result) => frame?.serial || `${key.camera} #${key.seq}`
@@ -91,25 +56,8 @@ export function frameAsFile(result: Result): Promise<File> {
   return fetchFile(apiURL(`/v1/results/{id}/${isRaw ? 'png' : 'image'}`, { path }), nameOf(result))
 }
 
-export async function sampleFromFrame(result: Result): Promise<Sample> {
-  // A running camera replaces its setup frames within seconds, so the browser keeps a copy.
-  if (result.simulated) {
-    return {
-      ...(await sampleFromFile(await frameAsFile(result))),
-      serial: result.frame?.serial ?? '',
-    }
-  }
-
-  // The record of a frame that no model has seen may lack its size.
-  const { width, height } = result.image ?? {}
-  const file = width
-    ? fetchFile(previewURL(result.id, previewWidth), nameOf(result))
-    : frameAsFile(result)
-  const sample = await sampleFromFile(await file)
-  return {
-    ...sample,
-    source: result.id,
-    width: width || sample.width,
-    height: height || sample.height,
-  }
+export async function imageOfFrame(result: Result): Promise<TestImage> {
+  if (!result.simulated) return { result: result.id, name: nameOf(result) }
+  // A running camera replaces its setup frames within seconds, so the browser takes a copy.
+  return { file: await frameAsFile(result), serial: result.frame?.serial }
 }

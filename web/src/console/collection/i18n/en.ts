@@ -79,28 +79,15 @@ export const en = {
   },
   leftOut: (names: string) =>
     `These parts did not pass or were judged bad, so they were not labelled good: ${names}. Open each image under Images, look at its marks, and label it there.`,
-  addFor: {
-    testing: 'Add for testing',
-    teaching: 'Add for teaching',
-  },
   parts: {
     good: 'Good parts',
     bad: 'Bad parts',
   },
-  inputs: {
-    testing: {
-      good: 'Good images for testing',
-      bad: 'Bad images for testing',
-    },
-    teaching: {
-      good: 'Good images for teaching',
-      bad: 'Bad images for teaching',
-    },
-  },
-  otherUse: {
-    teaching: (names: string) => `Also a test image, and therefore not taught: ${names}.`,
-    testing: (names: string) => `Already used for teaching, and therefore no test image: ${names}.`,
-  },
+  imagesOf: { good: 'Images of good parts', bad: 'Images of bad parts' },
+  shows: { view: 'View', reference: 'Template' },
+  reserveNew: 'Reserve new images for testing',
+  otherUse: (names: string) =>
+    `The product already has these images, and they keep their use: ${names}.`,
   added: (added: number, known: number) =>
     `Added: ${added}.${known ? ` Already there: ${known}.` : ''}`,
   noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
@@ -110,6 +97,8 @@ export const en = {
     selected: (n: number) => `${n} selected`,
     arriving: (n: number) => `Adding ${count(n, 'image')}…`,
     notAdded: (n: number) => `Not added to the product’s images: ${n}.`,
+    discard: 'Do not add them',
+    dismiss: 'Close the note',
   },
   collect: {
     title: 'Collect from the line',
@@ -237,23 +226,11 @@ export const en = {
     escape: 'Missed on the line',
     falseCall: 'False calls on the line',
   },
-  add: 'Add decided parts or separate images',
-  addAction: 'Add',
-  source: 'Source',
-  sources: {
-    files: 'Files',
-    results: 'Parts that operators decided',
-  },
-  files: {
-    good: 'Good images',
-    defect: 'Bad images',
-    chosen: (n: number) => `${n} chosen. You can also drop image files here.`,
-    view: 'View',
-    reference: 'Template',
-  },
-  label: 'Keep apart under this name',
-  labelHint: (name: string) =>
-    `For example “golden”. Without a name, they join the images of ${name}.`,
+  add: 'Add',
+  keepApart: 'Keep images apart',
+  addDecided: 'Add parts that operators decided',
+  label: 'Name for these images',
+  labelHint: 'For example “golden”. You add the images in the next step.',
   delete: 'Delete these images',
   deleteTitle: (name: string) => `Delete the images “${name}”`,
 }

@@ -75,28 +75,14 @@ export const zh: typeof en = {
   },
   leftOut: (names) =>
     `以下工件未通过检测或已被判为不良，因此未标为良品：${names}。请在“图像”页逐张打开，查看标记后再标注。`,
-  addFor: {
-    testing: '添加测试图像',
-    teaching: '添加示教图像',
-  },
   parts: {
     good: '良品',
     bad: '不良品',
   },
-  inputs: {
-    testing: {
-      good: '用于测试的良品图像',
-      bad: '用于测试的不良品图像',
-    },
-    teaching: {
-      good: '用于示教的良品图像',
-      bad: '用于示教的不良品图像',
-    },
-  },
-  otherUse: {
-    teaching: (names) => `同时也是测试图像，因此不用于示教：${names}。`,
-    testing: (names) => `已用于示教，因此不作为测试图像：${names}。`,
-  },
+  imagesOf: { good: '良品图像', bad: '不良品图像' },
+  shows: { view: '视图', reference: '模板' },
+  reserveNew: '新添加的图像仅用于测试',
+  otherUse: (names) => `产品中已有以下图像，其用途保持不变：${names}。`,
   added: (added, known) => `已添加：${added}。${known ? `原本已有：${known}。` : ''}`,
   noTruth: (n) => `因没有针对该图像的判定而未添加：${n}。`,
   missing: (n) => `图像未保留、无法测试的条目：${n}。`,
@@ -105,6 +91,8 @@ export const zh: typeof en = {
     selected: (n) => `已选 ${n} 张`,
     arriving: (n) => `正在添加 ${n} 张图像…`,
     notAdded: (n) => `未能加入产品图像：${n} 张。`,
+    discard: '不添加这些图像',
+    dismiss: '关闭提示',
   },
   collect: {
     title: '从产线收集',
@@ -218,22 +206,11 @@ export const zh: typeof en = {
     escape: '产线漏检',
     falseCall: '产线误报',
   },
-  add: '添加已判定的工件或单独保存的图像',
-  addAction: '添加',
-  source: '来源',
-  sources: {
-    files: '文件',
-    results: '操作员已判定的工件',
-  },
-  files: {
-    good: '良品图像',
-    defect: '不良品图像',
-    chosen: (n) => `已选 ${n} 张。也可将图像文件拖到此处。`,
-    view: '视图',
-    reference: '模板',
-  },
-  label: '以此名称单独保存',
-  labelHint: (name) => `例如“golden”。留空则加入 ${name} 的图像。`,
+  add: '添加',
+  keepApart: '单独保存图像',
+  addDecided: '添加操作员已判定的工件',
+  label: '这些图像的名称',
+  labelHint: '例如“golden”。下一步再添加图像。',
   delete: '删除这些图像',
   deleteTitle: (name) => `删除“${name}”中的全部图像`,
 }

@@ -169,7 +169,7 @@ function LiveTrial({ camera, trial, wanted, applied }: TrialProps) {
   const tryImage = async () => {
     const frame = await takeImage(camera, wanted)
     if (!frame) throw new Error(text.noImage)
-    trial.choose([{ result: frame.id, name: formatTime(frame.received!, language) }])
+    trial.choose([{ result: frame.id, name: formatTime(frame.received!, language), isSetup: true }])
   }
   return (
     <>

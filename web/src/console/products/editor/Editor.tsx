@@ -35,6 +35,7 @@ import { SaveButton } from './SaveButton.tsx'
 import './style.css'
 import { useTemplate } from './useTemplate.ts'
 import { Workbench } from './Workbench.tsx'
+import { valueAt } from './yamlEdit.ts'
 
 /** The node is asked when the recipe has not changed for so long. Milliseconds. */
 const typingPause = 300
@@ -112,12 +113,17 @@ export function Editor(props: Props) {
   const isChanged = isDirty || isDraft
   const facts = factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : '')
   const otherKeys = template.keys.filter((key) => key !== template.key)
-  const collection = useStripImages({ name, user, isStored, facts, otherKeys })
+  const byClass = toolsOf(recipe ?? {}).some((it) => valueAt(recipe, [...toolPath(it), 'sort']))
+  const collection = useStripImages({ name, user, isStored, facts, otherKeys, byClass })
   const trial = useTrial(
     readOnly || isBlocked || template.pending ? undefined : unsaved,
     { ...facts, optics: template.optics },
     typingPause,
-    { ...collection, judgedAtOnce: isChanged ? Infinity : collection.addedCount + firstGlance },
+    {
+      images: collection.images,
+      add: collection.addAndSelect,
+      judgedAtOnce: isChanged ? Infinity : collection.addedCount + firstGlance,
+    },
   )
   const mistakes = useStripMistakes({
     collection,

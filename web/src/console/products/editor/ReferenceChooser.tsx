@@ -33,7 +33,8 @@ export function ReferenceChooser({ onResized }: { onResized?(to: Size): void }) 
   return (
     <>
       <ImageChooser
-        label={text.referenceFile}
+        single
+        name={text.referenceFile}
         prompt={text.referenceHint}
         recipe={name}
         onChosen={([image]) => run(() => take(image))}

@@ -1,16 +1,15 @@
-import { useEffect, useRef, useState } from 'react'
-import { apiURL, call, longCall } from '../../../api/routes.ts'
+import { useEffect, useState } from 'react'
+import { apiURL, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { inPageWords } from '../../../problems/pageWords.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
-import { useRequest } from '../../../ui/hooks.ts'
 import type { ModelRef, Problem, TeachCollectionRequest } from '../../../wire.gen.ts'
-import { filters, isForTeaching } from '../../collection/images.ts'
+import { AddLabelled } from '../../collection/AddImages.tsx'
+import { filters, isForTeaching, isReserved } from '../../collection/images.ts'
 import { StripActions } from '../../collection/StripActions.tsx'
 import { texts } from '../../teach/i18n/index.ts'
 import { Outcome } from '../../teach/Outcome.tsx'
-import { sampleFromFile, sampleFromFrame } from '../../teach/samples.ts'
 import { SettingsFields } from '../../teach/SettingsFields.tsx'
 import '../../teach/style.css'
 import { Tiles } from '../../teach/Tiles.tsx'
@@ -18,15 +17,13 @@ import { useTeaching } from '../../teach/useTeaching.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
-import { toEdited, toForm, type TestImage } from '../try/api.ts'
-import { useLabelledFiles } from '../try/folders.tsx'
-import { ImageChooser } from '../try/ImageChooser.tsx'
+import { toEdited, toForm } from '../try/api.ts'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
 import { texts as objectTexts } from './objects/i18n/index.ts'
 import { LeftOutObjects } from './objects/LeftOutObjects.tsx'
 import { toolOf, withMeasuredSizes } from './objects/rules.ts'
-import { cropsOf, factsOf, millisecondsOf, modelOf, shapesOf, textAt } from './recipe.ts'
+import { cropsOf, millisecondsOf, modelOf, shapesOf, textAt } from './recipe.ts'
 import { withRuleChanges } from './ruleChanges.ts'
 import { setValue } from './yamlEdit.ts'
 
@@ -41,19 +38,7 @@ const withShare = (yaml: string, share?: number) =>
 
 interface Props {
   tool: string
-  shownKey: string
   onClose(): void
-}
-
-const named = (image: TestImage) => ({
-  ...image,
-  name: 'file' in image ? image.file.name : (image.name ?? ''),
-})
-
-async function sampleOf(image: TestImage) {
-  if ('file' in image) return sampleFromFile(image.file)
-  const { result } = await call('GET /v1/results/{id}', { path: { id: image.result } })
-  return { ...(await sampleFromFrame(result)), source: result.id } // a copy would lose its view
 }
 
 /** Teaches a tool's model from good and bad parts. The line gets it only with the draft. */
@@ -84,10 +69,9 @@ export function TeachDialog(props: Props) {
 /** `collected` counts the good parts that the product's collection has for teaching. */
 function Form({
   tool,
-  shownKey,
   ignoresColour,
   onClose,
-  ...props
+  collected,
 }: Props & { collected: number; ignoresColour: boolean }) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
@@ -96,28 +80,22 @@ function Form({
   const model = modelOf(recipe, tool)
   const checksObjects = shapesOf(recipe).some((it) => it.finder && toolOf(recipe, it) === tool)
   const [isNew] = useState(missing.includes(model))
-  const [wantsCollection, setFromCollection] = useState(true)
-  // The form's own images join the collection when it teaches, and must not count from then on.
-  const [collectedBefore, setCollectedBefore] = useState<number>()
-  const collected = collectedBefore ?? props.collected
-  const fromCollection = wantsCollection && collected > 0
-  const closing = useRequest()
+  const [wantsOnlyOwn, setOnlyOwn] = useState(false)
+  // An abandoned product of the same name may have left images.
+  const onlyOwn = wantsOnlyOwn || !collection.isStored
   const [raisedBudget, setRaisedBudget] = useState(0)
   const [rejectNotes, setRejectNotes] = useState<Problem[]>([])
 
   const taughtCrops = cropsOf(edit)[model]
-  const { labelFiles, remarks } = useLabelledFiles()
   const teaching = useTeaching({
-    product: name,
+    ...{ collection, onlyOwn },
     toolModel: model,
-    context: [taughtCrops, wantsCollection],
-    storedGood: fromCollection ? collected : 0,
-    facts: factsOf(recipe, shownKey),
+    isReleased: edit.base > 0,
+    context: [taughtCrops, onlyOwn],
+    storedGood: onlyOwn ? 0 : collected,
     async send(params, work) {
-      setCollectedBefore(collected)
       const body = {
         ...params,
-        items: fromCollection ? [] : params.items,
         edited: toEdited(edit),
         tool,
         noDraft: true, // The editor saves the draft, together with the engineer's other changes.
@@ -151,37 +129,20 @@ function Form({
   // Only the page stops waiting. The node goes on, and the dialog finds the job when it is opened again.
   useEffect(() => teaching.request.cancel, [])
 
-  // A product that is not saved yet has its images only in the browser, so they become samples.
-  const unsaved = collection.images.filter((image): image is TestImage => {
-    const item = collection.itemOf(image)
-    return !item.id && isForTeaching(item)
-  })
-  const loaded = useRef(new Set<TestImage>())
-  useEffect(() => {
-    for (const label of ['good', 'bad'] as const) {
-      const images = unsaved.filter(
-        (it) => filters[label](collection.itemOf(it)) && !loaded.current.has(it),
-      )
-      for (const image of images) loaded.current.add(image)
-      if (images.length > 0) void teaching.load(images.map(named), sampleOf, label)
-    }
-  }, [unsaved.length])
   const unused = collection.images.filter((image) => {
     const item = collection.itemOf(image)
-    const hasUse = isForTeaching(item) || item.use === 'IMAGE_USE_TESTING'
+    const wasJustAdded = !('isRecorded' in image)
     // What operators have decided is learned on the tab Images.
-    return filters.good(item) && !hasUse && (item.pinned || !item.id)
+    const isOffered = wasJustAdded || (filters.good(item) && item.pinned)
+    return isOffered && filters.testing(item) && !isReserved(item)
   })
-
-  const onMarked = () => {
-    collection.reload()
-    setCollectedBefore(undefined)
-    teaching.outdate()
+  const close = () => {
+    if (teaching.running) teaching.cancel()
+    teaching.close()
+    onClose()
   }
-  const closeAfter = (step: () => Promise<void>) => () =>
-    closing.run(() => step().then(collection.reload).then(onClose))
 
-  const { request, answer, selected, samples } = teaching
+  const { request, answer, samples, good, bad } = teaching
   const crops = teaching.isCurrent && answer?.report ? answer.images : undefined
   // The other objects of a bad image are never taught, so nobody needs to look at them.
   const unlearned = (crops ?? []).filter(
@@ -190,10 +151,10 @@ function Form({
   )
   const leftOut = unlearned.filter(({ object }) => !object)
   const leftOutObjects = unlearned.filter(({ object }) => object)
-  const nameOf = (image: number) => samples.find(({ id }) => id === answer!.ids[image])?.name
+  const nameOf = (image: number) => samples.find(({ id }) => id === answer!.items[image])?.name
   const status = crops
     ? text.taught(crops.filter(({ learned }) => learned).length)
-    : text.chosen(selected.length, samples.length)
+    : text.counts(good.length, bad.length)
   return (
     <Dialog
       title={text.teachTitle(tool || model)}
@@ -232,20 +193,24 @@ function Form({
             {text.teachIntro} {tool && text.badRegions}
           </p>
         )}
-        {collected > 0 && (
+        <AddLabelled
+          recipe={name}
+          onChosen={(images, label) => collection.add(images, { label, use: 'IMAGE_USE_TEACHING' })}
+        />
+        {collection.isStored && teaching.own.length > 0 && teaching.earlier.length > 0 && (
           <label className="check">
             <input
               type="checkbox"
-              checked={fromCollection}
-              onChange={() => setFromCollection(!fromCollection)}
+              checked={wantsOnlyOwn}
+              onChange={() => setOnlyOwn(!wantsOnlyOwn)}
             />
-            {text.fromCollection(collected)}
+            {text.onlyNew}
           </label>
         )}
         {unused.length > 0 && (
           <div className="button-row">
             <StripActions
-              collection={{ ...collection, reload: onMarked }}
+              collection={collection}
               images={unused}
               only={['teaching']}
               describe={text.unusedImages}
@@ -260,35 +225,19 @@ function Form({
             share={parseFloat(textAt(recipe, ['review_share'])) || undefined}
           />
         </div>
-        {(['good', 'bad'] as const).map((label) => (
-          <ImageChooser
-            key={label}
-            multiple={label}
-            label={text.imagesOf[label]}
-            prompt={text.drop[label]}
-            recipe={name}
-            onChosen={(images) => void teaching.load(images.map(named), sampleOf, label)}
-            onFiles={(files) => void teaching.loadLabelled(labelFiles(files, label))}
-          />
-        ))}
-        {remarks}
         <Tiles teaching={teaching} countsObjects={checksObjects} />
       </div>
       <div className="button-row">
         <div className="grow">
-          <ErrorText error={request.error || closing.error} />
+          <ErrorText error={request.error} />
           <p role="status">{request.busy ? text.working : status}</p>
         </div>
         {crops ? (
-          <button
-            className="button-primary"
-            disabled={request.busy || closing.busy}
-            onClick={closeAfter(teaching.finish)}
-          >
+          <button className="button-primary" disabled={request.busy} onClick={close}>
             {text.done}
           </button>
         ) : (
-          <button className="button-secondary" onClick={closeAfter(teaching.discard)}>
+          <button className="button-secondary" onClick={close}>
             {t.cancel}
           </button>
         )}

@@ -11,7 +11,8 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { Filmstrip, nameOf, Sample, type Labelling } from '../try/Filmstrip.tsx'
 import { poseOf } from '../try/Sketch.tsx'
 import { useBitmap } from '../try/Stage.tsx'
-import { dropOn, type Trial } from '../try/TryPanel.tsx'
+import { dropTarget } from '../try/ImageChooser.tsx'
+import type { Trial } from '../try/TryPanel.tsx'
 import { sourceOf, Summary } from '../try/TryResult.tsx'
 import { AddPanel } from './AddPanel.tsx'
 import { CameraTab, useHasCameraTab } from './CameraTab.tsx'
@@ -89,8 +90,8 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
       <StripActions
         collection={collection}
         images={collection.selected}
-        // Clicks in the grid add to the selection, so the next label must not reach these images too.
-        onDone={isGrid ? () => collection.select([]) : undefined}
+        // One more click must not reverse the labels of many images.
+        onDone={() => collection.select([])}
         only={isGrid ? ['good', 'bad', 'teaching', 'testing', 'remove'] : ['good', 'bad']}
       />
     ),
@@ -98,8 +99,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
   return (
     <div
       className={`recipe-editor ${section === 'general' ? 'wide-panel' : ''}`}
-      onDragOver={(event) => event.preventDefault()}
-      onDrop={(event) => dropOn(trial, event)}
+      {...dropTarget(readOnly ? () => {} : trial.choose)}
     >
       <section ref={canvas} className="editor-canvas" aria-label={text.image}>
         {section === 'camera' ? (

@@ -46,7 +46,7 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
     request.run(async (work) => {
       const { by } = collection.user
       await uploadImages(name, by, isDueForTeaching)
-      const { error, rejected } = additionsOf(name)
+      const { error } = additionsOf(name)
       if (error) throw new Error(error)
       jobs.set(model, jobs.get(model) ?? newJobID())
       const body = {
@@ -63,7 +63,6 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
         body: toForm(body, edit.templates),
         ...work,
       })
-      if (!collection.isStored) taught.notes.push(...rejected)
       jobs.delete(model)
       const report = taught.report!
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond

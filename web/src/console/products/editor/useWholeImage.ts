@@ -28,7 +28,7 @@ export function useWholeImage(trial: Trial, needsTemplate: boolean): void {
   useEffect(() => {
     if (!passed || recorded) return
     const { serial, view, reference } = passed.frame ?? {}
-    addImages(name, [{ result: passed.id, name: serial || passed.id.slice(0, 8) }], {
+    void addImages(name, [{ result: passed.id, name: serial || passed.id.slice(0, 8) }], {
       view,
       reference,
     })

@@ -24,7 +24,7 @@ import { useAnswer } from './useAnswer.ts'
 
 const verdicts = ['PASS', 'FAIL', 'REVIEW', 'UNDETERMINED'] as const
 /** Device pixels. */
-const thumbnailWidth = 128
+const thumbnailWidth = 192
 
 export interface Judged {
   image: StripImage
@@ -151,8 +151,6 @@ interface Props {
 
 /** With fewer images, all verdicts are seen at a glance. */
 const minImagesToFilter = 5
-/** With more images, the thumbnails are narrow, and show no file names. */
-const maxWideThumbnails = 6
 
 export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   const text = useTexts(texts)
@@ -217,69 +215,66 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
       ))}
     </ul>
   )
-  const hint = labelling ? text.dropToKeep : text.drop
   return (
-    <section
-      className={`filmstrip ${images.length > maxWideThumbnails ? 'crowded' : ''}`}
-      aria-label={text.filmstrip}
-    >
-      {children}
-      {images.length === 0 || isGrid ? (
-        <p className="muted grow">{isGrid ? text.gridHint : hint}</p>
-      ) : (
-        list
-      )}
+    <section className="filmstrip" aria-label={text.filmstrip}>
       {(isLong || hasLabels) && (
-        <label className="counts">
+        <p className="counts">
           {hasLabels ? (
             <MistakeCounts now={mistakes!.now} before={mistakes!.before} />
           ) : (
             counts.map(([, title]) => title).join(' · ')
           )}
-          <select
-            aria-label={text.only}
-            value={only}
-            onChange={({ target }) => {
-              setFilter({ images, verdict: target.value })
-              labelling?.select([]) // a hidden image must not get a label
-            }}
-          >
-            {options.map(([value, title]) => (
-              <option key={value} value={value}>
-                {title}
-              </option>
-            ))}
-          </select>
-        </label>
+        </p>
       )}
-      {isLong && strip.pending && (
-        <IconButton title={text.pause} Icon={Pause} onClick={strip.stop} />
+      {children}
+      {images.length === 0 || isGrid ? (
+        <p className="muted grow">{isGrid ? text.gridHint : text.drop}</p>
+      ) : (
+        list
       )}
-      {!strip.pending && judged.length < images.length && strip.resume && (
-        <IconButton title={text.resume} Icon={Play} onClick={strip.resume} />
-      )}
-      <ImageChooser
-        compact
-        folders
-        label={text.testImage}
-        prompt={labelling ? text.keepImages : text.addImages}
-        recipe={recipe}
-        onChosen={samples.choose}
-      />
-      {images.length > 0 && !labelling && (
-        <IconButton title={text.clear} Icon={X} onClick={samples.clear} />
-      )}
-      {images.length > 0 && labelling && (
-        <button
-          className="button-secondary show-all"
-          onClick={() => {
-            setWantsGrid(!isGrid)
-            labelling.select([])
-          }}
-        >
-          {isGrid ? text.closeGrid : text.openGrid(images.length)}
-        </button>
-      )}
+      <div className="strip-controls">
+        <ImageChooser name={text.testImage} recipe={recipe} onChosen={samples.choose}>
+          {isLong && strip.pending && (
+            <IconButton title={text.pause} Icon={Pause} onClick={strip.stop} />
+          )}
+          {!strip.pending && judged.length < images.length && strip.resume && (
+            <IconButton title={text.resume} Icon={Play} onClick={strip.resume} />
+          )}
+        </ImageChooser>
+        {images.length > 0 && (
+          <div className="button-row">
+            {(isLong || hasLabels) && (
+              <select
+                aria-label={text.only}
+                value={only}
+                onChange={({ target }) => {
+                  setFilter({ images, verdict: target.value })
+                  labelling?.select([]) // a hidden image must not get a label
+                }}
+              >
+                {options.map(([value, title]) => (
+                  <option key={value} value={value}>
+                    {title}
+                  </option>
+                ))}
+              </select>
+            )}
+            {labelling ? (
+              <button
+                className="button-secondary"
+                onClick={() => {
+                  setWantsGrid(!isGrid)
+                  labelling.select([])
+                }}
+              >
+                {isGrid ? text.closeGrid : text.openGrid(images.length)}
+              </button>
+            ) : (
+              <IconButton title={text.clear} Icon={X} onClick={samples.clear} />
+            )}
+          </div>
+        )}
+      </div>
       <div className="strip-overlay">
         <div className="strip-notes">
           <SkippedFiles skipped={samples.skipped} />
@@ -329,12 +324,6 @@ export function Sample(props: SampleProps) {
   }, [current])
   const outcome = [verdict && t.verdicts[verdict], mistake && text.mistake[mistake]].filter(Boolean)
   const title = outcome.length > 0 ? `${name}: ${outcome.join(' · ')}` : name
-  const caption = name.split('/').at(-1)
-  const badge = verdict ? (
-    <VerdictBadge verdict={verdict}>{caption}</VerdictBadge>
-  ) : (
-    <span>{caption}</span>
-  )
   return (
     <button
       ref={button}
@@ -344,6 +333,7 @@ export function Sample(props: SampleProps) {
         .join(' · ')}
       aria-label={title}
       data-selected={selected}
+      data-label={label}
       data-mistake={mistake}
       aria-current={current}
       onClick={onShow}
@@ -353,20 +343,26 @@ export function Sample(props: SampleProps) {
       ) : (
         <QueuedImage lazy src={picture} alt="" />
       )}
-      {label && label !== 'unlabelled' && <b data-label={label}>{text.labels[label]}</b>}
-      {mistake ? (
-        <>
-          <em>{text.mistake[mistake]}</em>
-          <span className="badge">
-            <TriangleAlert aria-hidden />
-            {caption}
-          </span>
-        </>
-      ) : (
-        badge
-      )}
+      <Badge {...{ verdict, label, mistake }} />
+      <span className="strip-name">{name.split('/').at(-1)}</span>
     </button>
   )
+}
+
+/** Names the mistake, or else the label, or else the verdict. A label has the symbol of the verdict. */
+function Badge({ verdict, label, mistake }: Pick<SampleProps, 'verdict' | 'label' | 'mistake'>) {
+  const text = useTexts(texts)
+  const title = label && label !== 'unlabelled' ? text.labels[label] : undefined
+  if (mistake) {
+    return (
+      <span className="badge">
+        <TriangleAlert aria-hidden />
+        {text.mistake[mistake]}
+      </span>
+    )
+  }
+  if (verdict) return <VerdictBadge verdict={verdict}>{title}</VerdictBadge>
+  return title && <span className="badge">{title}</span>
 }
 
 /** It decodes its file only when it comes into view: a folder may have thousands. */

@@ -1,5 +1,5 @@
-import { Camera, FolderOpen, ImagePlus, type LucideIcon } from 'lucide-react'
-import { useRef, useState, type DragEvent } from 'react'
+import { Camera, FolderOpen, type LucideIcon } from 'lucide-react'
+import { useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { hasFullImage, previewURL } from '../../../api/images.ts'
 import { apiURL, type ApiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
@@ -12,10 +12,11 @@ import type { Result } from '../../../wire.gen.ts'
 import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
-import type { TestImage } from './api.ts'
-import { droppedFiles, imageTypes, inOrder } from './files.ts'
+import { filesIn, type TestImage } from './api.ts'
+import { droppedFiles, imageTypes, inOrder, selectImages, type Skipped } from './files.ts'
+import type { Label } from './folders.ts'
 import { IconButton } from './IconButton.tsx'
-import { SkippedFiles, useImageSelection } from './SkippedFiles.tsx'
+import { SkippedFiles } from './SkippedFiles.tsx'
 import './style.css'
 import { texts } from './i18n/index.ts'
 
@@ -25,92 +26,105 @@ const pageSize = 60
 
 interface Props {
   /** Names the file input. */
-  label: string
-  prompt: string
-  /** The product whose recorded parts are offered. Without one, it takes only files. */
+  name: string
+  /** Stands before the buttons. Without a prompt, the buttons are small and have no frame. */
+  prompt?: ReactNode
+  /** The product whose recorded parts are offered. Without one, no camera is offered. */
   recipe?: string
-  /** Takes several files or a folder, and leaves it to the caller to select the images among them. */
-  folders?: boolean
-  /** Takes several images, of parts of this kind. */
-  multiple?: 'good' | 'bad'
-  /** Shows only buttons. The prompt is the title of the first. */
-  compact?: boolean
+  /** The label that the images will get. */
+  labelledAs?: Label
+  /** Takes exactly one image. */
+  single?: boolean
+  /** Each choice replaces the one before. */
+  replaces?: boolean
+  /** Further buttons. */
+  children?: ReactNode
+  /** Unless `single` is set, this gets all chosen files, including those that are no images. */
   onChosen(images: TestImage[]): void
-  /** Takes all files and folders in place of onChosen, which then gets only recorded parts. */
-  onFiles?(files: File[]): void
 }
 
-/** Takes dropped files, chosen files, setup frames or recorded parts. */
-export function ImageChooser({ label, prompt, compact, ...props }: Props) {
+/** Takes dropped files and folders, unless an inner element has taken them already. */
+export const dropTarget = (onChosen: Props['onChosen']) => ({
+  onDragOver: (event: DragEvent) => event.preventDefault(),
+  onDrop(event: DragEvent) {
+    if (event.defaultPrevented || event.dataTransfer.files.length === 0) return
+    event.preventDefault()
+    void droppedFiles(event.dataTransfer).then((all) => onChosen(all.map((file) => ({ file }))))
+  },
+})
+
+/** Whether the node has a camera's image. Until it has, there is nothing to choose from. */
+function useHasFrames(isWanted: boolean): boolean {
+  const [hasFrames, setHasFrames] = useState(false)
+  const url = apiURL('/v1/results', { query: { simulated: 'include', page_size: 1 } })
+  const latest = useResource(isWanted && !hasFrames ? url : undefined)
+  if (!hasFrames && latest.value?.results.length) setHasFrames(true)
+  return hasFrames
+}
+
+/** The one way in which the console takes images: from files, from a folder, or from a camera. */
+export function ImageChooser(props: Props) {
+  const { name, prompt, recipe, labelledAs, single, children, onChosen } = props
   const text = useTexts(texts)
-  const input = useRef<HTMLInputElement>(null)
+  const fileInput = useRef<HTMLInputElement>(null)
   const folderInput = useRef<HTMLInputElement>(null)
   const [picking, setPicking] = useState(false)
-  const { select, skipped } = useImageSelection(props.multiple ? Infinity : 1)
-  const take = (chosen: File[]) => {
-    if (props.onFiles) return props.onFiles(chosen)
-    const files = props.folders ? chosen : select(chosen)
-    if (files.length) props.onChosen(files.map((file) => ({ file })))
+  const [skipped, setSkipped] = useState<Skipped>({})
+  const hasFrames = useHasFrames(Boolean(recipe))
+  const take = (chosen: TestImage[]) => {
+    if (!single) return chosen.length > 0 && onChosen(chosen)
+    const selection = selectImages(filesIn(chosen), 1)
+    setSkipped(selection.skipped)
+    if (selection.images.length > 0) onChosen([{ file: selection.images[0] }])
   }
-  const onDrop = (event: DragEvent) => {
-    event.preventDefault()
-    void droppedFiles(event.dataTransfer).then(take)
+  const takeFrom = (input: HTMLInputElement, files: File[]) => {
+    take(files.map((file) => ({ file })))
+    input.value = '' // so that the same file can be chosen again
   }
   const button = (title: string, Icon: LucideIcon, onClick: () => void) =>
-    compact ? (
-      <IconButton {...{ title, Icon, onClick }} />
-    ) : (
+    prompt ? (
       <button type="button" className="button-secondary" onClick={onClick}>
         {title}
       </button>
+    ) : (
+      <IconButton {...{ title, Icon, onClick }} />
     )
-  const chooseFiles = props.multiple ? text.chooseFiles : text.chooseFile
   return (
     <div
-      className={compact ? 'image-chooser' : 'drop-zone image-chooser'}
-      onDragOver={(e) => e.preventDefault()}
-      onDrop={onDrop}
+      className={`image-chooser ${prompt ? 'drop-zone' : ''}`}
+      {...(prompt ? dropTarget(take) : {})}
     >
-      {!compact && <span className="grow">{prompt}</span>}
+      {prompt && <div className="grow">{prompt}</div>}
       <input
-        ref={input}
+        ref={fileInput}
         hidden
         type="file"
         accept={imageTypes}
-        aria-label={label}
-        multiple={!!props.multiple || props.folders}
-        onChange={({ target }) => {
-          take([...target.files!])
-          target.value = '' // so that the same file can be chosen again
-        }}
+        aria-label={name}
+        multiple={!single}
+        onChange={({ target }) => takeFrom(target, [...target.files!])}
       />
+      {!single && (
+        <input
+          ref={folderInput}
+          hidden
+          type="file"
+          aria-label={text.folderOf[labelledAs ?? 'any']}
+          {...{ webkitdirectory: '' }}
+          onChange={({ target }) => takeFrom(target, inOrder([...target.files!]))}
+        />
+      )}
       <div className="button-row">
         <button
           type="button"
           className="button-secondary"
-          title={compact ? prompt : undefined}
-          onClick={() => input.current!.click()}
+          onClick={() => fileInput.current!.click()}
         >
-          {compact && <ImagePlus size={17} />}
-          {compact ? prompt : chooseFiles}
+          {single || props.replaces ? text.choose[single ? 'one' : 'several'] : text.addImages}
         </button>
-        {props.folders && (
-          <>
-            <input
-              ref={folderInput}
-              hidden
-              type="file"
-              aria-label={text.folderInput}
-              {...{ webkitdirectory: '' }}
-              onChange={({ target }) => {
-                take(inOrder([...target.files!]))
-                target.value = ''
-              }}
-            />
-            {button(text.folder, FolderOpen, () => folderInput.current!.click())}
-          </>
-        )}
-        {props.recipe && button(text.fromCamera, Camera, () => setPicking(true))}
+        {!single && button(text.folder, FolderOpen, () => folderInput.current!.click())}
+        {hasFrames && button(text.fromCamera, Camera, () => setPicking(true))}
+        {children}
       </div>
       <SkippedFiles skipped={skipped} />
       {picking && <FramePicker {...props} onClose={() => setPicking(false)} />}
@@ -120,8 +134,13 @@ export function ImageChooser({ label, prompt, compact, ...props }: Props) {
 
 type Frames = { results?: Result[]; frames?: Result[] }
 
-function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void }) {
-  const { recipe, multiple, onChosen, onClose } = props
+function FramePicker({
+  recipe,
+  labelledAs,
+  single,
+  onChosen,
+  onClose,
+}: Props & { onClose(): void }) {
   const { t, language } = useApp()
   const text = useTexts(texts)
   const stations = useResource(apiURL('/v1/stations'), rarely)
@@ -134,10 +153,10 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
         title: text.setupFrames(`${line} / ${station}`),
         url: apiURL('/v1/stations/frames', { query: { line, station, limit: pageSize } }),
       })),
-    multiple === 'good'
+    labelledAs === 'good'
       ? { title: text.passedParts, url: resultsURL(['PASS']) }
       : { title: text.latestParts, url: resultsURL() },
-    ...(multiple === 'bad' ? [{ title: text.failedParts, url: resultsURL(['FAIL']) }] : []),
+    ...(labelledAs === 'bad' ? [{ title: text.failedParts, url: resultsURL(['FAIL']) }] : []),
   ]
   const [url = sources[0].url, setURL] = useState<ApiURL<Frames>>()
   const frames = useResource(stations.value || stations.error ? url : undefined, rarely)
@@ -146,11 +165,17 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
   const isChosen = (result: Result) => chosen.some(({ id }) => id === result.id)
   const nameOf = (result: Result) => result.frame?.serial || formatTime(result.received!, language)
   const finish = (results: Result[]) => {
-    onChosen(results.map((result) => ({ result: result.id, name: nameOf(result) })))
+    onChosen(
+      results.map((result) => ({
+        result: result.id,
+        name: nameOf(result),
+        isSetup: result.simulated,
+      })),
+    )
     onClose()
   }
   const press = (result: Result) => {
-    if (!multiple) finish([result])
+    if (single) finish([result])
     else if (isChosen(result)) setChosen(chosen.filter(({ id }) => id !== result.id))
     else setChosen([...chosen, result])
   }
@@ -178,7 +203,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
           <button
             key={result.id}
             type="button"
-            aria-pressed={multiple ? isChosen(result) : undefined}
+            aria-pressed={single ? undefined : isChosen(result)}
             onClick={() => press(result)}
           >
             <QueuedImage lazy src={previewURL(result.id, 240)} alt="" />
@@ -193,7 +218,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
         <button type="button" className="button-secondary" onClick={onClose}>
           {t.cancel}
         </button>
-        {multiple && (
+        {!single && (
           <>
             <button type="button" className="button-secondary" onClick={() => setChosen(kept)}>
               {text.selectAll}

@@ -1,18 +1,6 @@
-import { useState } from 'react'
 import { useTexts } from '../../ui/useTexts.ts'
-import { selectImages, type Skipped, type SkipReason } from './files.ts'
+import type { Skipped, SkipReason } from './files.ts'
 import { texts } from './i18n/index.ts'
-
-/** Selects the images among the chosen files, and remembers what the latest choice left out. */
-export function useImageSelection(limit?: number) {
-  const [skipped, setSkipped] = useState<Skipped>({})
-  const select = (files: File[]) => {
-    const selection = selectImages(files, limit)
-    setSkipped(selection.skipped)
-    return selection.images
-  }
-  return { select, skipped }
-}
 
 const namesShown = 3
 

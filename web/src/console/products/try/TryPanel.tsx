@@ -1,12 +1,19 @@
-import { useEffect, useMemo, useRef, useState, type DragEvent } from 'react'
+import { useEffect, useMemo, useRef, useState } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { tryImage, type FrameFacts, type StripImage, type Subject, type TestImage } from './api.ts'
-import { droppedFiles } from './files.ts'
+import {
+  filesIn,
+  tryImage,
+  type FrameFacts,
+  type StripImage,
+  type Subject,
+  type TestImage,
+} from './api.ts'
+import { selectImages, type Skipped } from './files.ts'
 import { Filmstrip, useFilmstrip, type Judge } from './Filmstrip.tsx'
 import { texts } from './i18n/index.ts'
-import { useImageSelection } from './SkippedFiles.tsx'
+import { dropTarget } from './ImageChooser.tsx'
 import { TryResult } from './TryResult.tsx'
 import { useAnswer } from './useAnswer.ts'
 
@@ -33,7 +40,8 @@ export interface ImageStore {
   images: StripImage[]
   /** How many of the images are judged before somebody asks for the rest. By default, all are. */
   judgedAtOnce?: number
-  add(images: TestImage[]): void
+  /** Returns those of the chosen files and frames that are images. */
+  add(chosen: TestImage[]): Promise<TestImage[]>
 }
 
 /** Test images, and their results. They are tried again whenever the subject is another object. Without a store, only this page keeps them. */
@@ -42,7 +50,7 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0, store
   const [own, setOwn] = useState<TestImage[]>([])
   const images = store?.images ?? own
   const image = store ? images.find((it) => it === shown) : shown
-  const { select, skipped } = useImageSelection()
+  const [skipped, setSkipped] = useState<Skipped>({})
   const factsText = JSON.stringify(facts)
   const judge = useMemo<Judge | undefined>(
     () =>
@@ -57,16 +65,17 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0, store
     strip: useFilmstrip(images, judge, delay, store?.judgedAtOnce),
     skipped,
     /** Adds images to the filmstrip, and shows the first of them. */
-    choose(all: TestImage[]) {
-      const selected = new Set(select(all.flatMap((it) => ('file' in it ? [it.file] : []))))
-      const added = all.filter((it) => !('file' in it) || selected.has(it.file))
-      if (store) store.add(added)
-      else setOwn((old) => [...old, ...added])
+    choose(chosen: TestImage[]) {
+      if (store) return void store.add(chosen).then(([first]) => setImage(first))
+      const selection = selectImages(filesIn(chosen))
+      const added = chosen.filter((it) => !('file' in it) || selection.images.includes(it.file))
+      setSkipped(selection.skipped)
+      setOwn((old) => [...old, ...added])
       setImage(added[0])
     },
     clear() {
       setOwn([])
-      select([])
+      setSkipped({})
       setImage(undefined)
     },
   }
@@ -74,27 +83,14 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0, store
 
 export type Trial = ReturnType<typeof useTrial>
 
-/** Tries the files and folders that are dropped beside a drop zone. */
-export function dropOn(trial: Trial, event: DragEvent): void {
-  if (event.defaultPrevented || event.dataTransfer.files.length === 0) return
-  event.preventDefault()
-  void droppedFiles(event.dataTransfer).then((files) =>
-    trial.choose(files.map((file) => ({ file }))),
-  )
-}
-
 /** Takes a test image, and shows its result. */
-export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) {
+export function TrialView({ trial }: { trial: Trial }) {
   const { t } = useApp()
   const text = useTexts(texts)
   const { image, response, pending, error } = trial
   return (
     // The whole panel takes a file: beside the drop zone, the browser would open it in place of the page.
-    <div
-      className="try-panel"
-      onDragOver={(event) => event.preventDefault()}
-      onDrop={(event) => dropOn(trial, event)}
-    >
+    <div className="try-panel" {...dropTarget(trial.choose)}>
       {image && <TryResult image={image} response={response} stale={pending} />}
       {pending && !response && <p role="status">{text.judging}</p>}
       <ErrorText error={error} />
@@ -103,7 +99,7 @@ export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) 
           {t.tryAgain}
         </button>
       )}
-      <Filmstrip samples={trial} recipe={recipe} />
+      <Filmstrip samples={trial} />
     </div>
   )
 }

@@ -7,8 +7,17 @@ import { itemURL } from '../../collection/context.ts'
 /** Where a test set has an image. */
 type ItemRef = { testSet: string; item: string }
 
-/** A dropped file, or a recorded frame. A setup frame is a result too. It gets `stored` when it joins a collection. */
-export type TestImage = ({ file: File } | { result: string; name?: string }) & { stored?: ItemRef }
+/** A file has a serial if it is the copy of a camera's frame. */
+type FileImage = { file: File; serial?: string }
+
+/** A recorded frame. A setup frame is a result too, but does not come from the line. */
+type FrameImage = { result: string; name?: string; isSetup?: boolean }
+
+/** An image that a person has added. It gets `stored` when it joins a collection. */
+export type TestImage = (FileImage | FrameImage) & { stored?: ItemRef }
+
+export const filesIn = (images: TestImage[]) =>
+  images.flatMap((it) => ('file' in it ? it.file : []))
 
 /** An image that the page knows only from a collection. */
 export type StoredImage = { stored: ItemRef; name: string; isRecorded: boolean }

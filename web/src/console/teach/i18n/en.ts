@@ -17,8 +17,6 @@ export const en = {
     `Images that were added under this name earlier: ${n}. They are not taught now, but the product will be tested and taught again with them.`,
   acceptObjections: 'I accept the objections below, and want to create the product anyway.',
   removeEarlier: 'Remove them',
-  judgedBad: (names: string) =>
-    `These parts did not pass or were judged bad: ${names}. Leave them out, or label each one under Images.`,
   intro:
     'Give one image each of 20 or more good parts, taken just as they will be in production. Bad parts show what the model misses.',
   station: 'Take images from',
@@ -40,21 +38,13 @@ export const en = {
     teach: 'Teach with Multiscale',
   },
   images: 'Images',
-  imagesOf: { good: 'Images of good parts', bad: 'Images of bad parts' },
-  drop: {
-    good: 'Good parts: drop images here, or a labelled data set.',
-    bad: 'Bad parts, if you have any: drop them here.',
-  },
-  choose: 'Choose files',
-  chooseFolder: 'Choose a folder',
-  folderOf: { good: 'Folder of good parts, or a labelled data set', bad: 'Folder of bad parts' },
   reserved: 'Reserved for testing',
+  notTaught: 'Not taught',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
   notKept: (n: number) =>
     `Images that were not kept at full size: ${n}. Put the station into setup mode, and take them again.`,
-  unreadable: (names: string) => `Not added, because they are no readable 8-bit images: ${names}`,
-  labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
-  chosen: (n: number, total: number) => `${n} of ${total} chosen`,
+  labels: { good: 'Good', bad: 'Bad' },
+  counts: (good: number, bad: number) => `${good} good, ${bad} bad`,
   fewImages: 'With fewer than 20 good images, many good parts may be flagged.',
   hidesMost: 'The ignored areas hide most of the image. Make them smaller, or confirm them.',
   acceptHidden: (percent: number) =>
@@ -74,7 +64,7 @@ export const en = {
   check: 'Check images',
   create: 'Create product',
   createAndTest: 'Create and test',
-  incomplete: 'Choose at least 3 good images.',
+  incomplete: 'Add at least 3 good images.',
   working: 'Working. This takes longer while parts are being inspected.',
   unsaved: 'The product is not created yet.',
   warned: (n: number) => `Images with warnings: ${n}. The product is not created yet.`,
@@ -220,7 +210,6 @@ export const en = {
   removeOutline: 'Remove the outline',
   mayClose:
     'You can close this page. Teaching goes on, and this browser shows the result when you come back.',
-  unstored: 'This browser cannot store the images, so keep the page open until you have finished.',
   unfinished: (name: string) => `You have begun to teach “${name}”.`,
   resume: 'Go on teaching',
   discard: 'Discard',
@@ -229,14 +218,12 @@ export const en = {
     'Give one whole image each of 20 or more good parts. The check is taught from its own areas in them.',
   teachAnew:
     'The new model knows only the images for teaching, and none of the operators’ decisions.',
-  unusedImages: (n: number) => `Good images in the filmstrip that are not taught yet: ${n}.`,
-  fromCollection: (good: number) =>
-    `Start from the product’s images for teaching, which show ${good} good parts`,
+  unusedImages: (n: number) => `Images that are only tested so far: ${n}.`,
+  onlyNew: 'Teach only from the images that I have just added',
   badRegions: 'On a bad part, draw a box in each area that is bad. Its other areas are not taught.',
   budgetRaised: (ms: number) =>
     `The time allowed for an image was too short for this model, and is now ${ms} ms.`,
-  taught: (n: number) =>
-    `Taught from ${n} examples. “Done” keeps the images, to test later changes with them.`,
+  taught: (n: number) => `Taught from ${n} examples.`,
   leftOut: 'These were left out:',
   done: 'Done',
   steps: {

@@ -3,9 +3,7 @@ import { byValue } from '../../../../i18n/helpers.ts'
 
 export const en = {
   testImage: 'Test image',
-  drop: 'Drop images of good and bad parts here to try them. Nothing is recorded.',
-  dropToKeep: 'Drop images of good and bad parts here. They stay with the product.',
-  keepImages: 'Add images',
+  drop: 'Drop images here.',
   labels: { good: 'Good', bad: 'Bad', unlabelled: 'No label' },
   mistake: { missed: 'Missed', flagged: 'False call' },
   mistakes: (n: number) => `Mistakes ${n}`,
@@ -14,8 +12,7 @@ export const en = {
   gridHint: 'Click images to select them. Hold Shift for a range.',
   isSelected: 'Selected',
   selectNone: 'Select none',
-  chooseFile: 'Choose a file',
-  chooseFiles: 'Choose files',
+  choose: { one: 'Choose a file', several: 'Choose files' },
   fromCamera: 'From a camera',
   source: 'Images',
   setupFrames: (station: string) => `Setup images of ${station}`,
@@ -34,6 +31,7 @@ export const en = {
   took: (ms: number) => `${ms} ms`,
   wholeImage: 'Whole image',
   folder: 'Choose a folder',
+  folderOf: { any: 'Folder of images', good: 'Folder of good parts', bad: 'Folder of bad parts' },
   filmstrip: 'Filmstrip',
   judged: (done: number, total: number) => `${done} of ${total} judged`,
   resume: 'Go on',
@@ -47,8 +45,7 @@ export const en = {
   nothingAdded: (why: string) => `Nothing was added: ${why}`,
   tooManyAnnotations:
     'The annotations are too large for this page. Add one subfolder at a time, or use the command “assay teach”.',
-  addImages: 'Try images',
-  folderInput: 'Folder of images',
+  addImages: 'Add images',
   clear: 'Remove the test images',
   only: 'Which images are shown',
   pause: 'Pause',

@@ -1,20 +1,21 @@
 import { Check, Trash2, Undo2, ZoomIn, ZoomOut } from 'lucide-react'
-import { useEffect, useRef, useState, type DragEvent } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../../../app/context.ts'
 import { Dialog, findOpenDialog } from '../../../../../ui/Dialog.tsx'
 import { Fold } from '../../../../../ui/Fold.tsx'
 import { useRequest } from '../../../../../ui/hooks.ts'
+import { isDue } from '../../../../collection/additions.ts'
+import { ImageNotes } from '../../../../collection/ImageNotes.tsx'
 import { useReasonPrompt } from '../../../../collection/useReasonPrompt.tsx'
+import { beforeRelease } from '../../../../teach/api.ts'
 import { texts as teachTexts } from '../../../../teach/i18n/index.ts'
 import { ErrorText, Note } from '../../../../ui/layout.tsx'
 import { UploadSteps } from '../../../../ui/Steps.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { StripImage, TestImage } from '../../../try/api.ts'
-import { droppedFiles } from '../../../try/files.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
 import { IconButton } from '../../../try/IconButton.tsx'
-import { ImageChooser } from '../../../try/ImageChooser.tsx'
-import { SkippedFiles, useImageSelection } from '../../../try/SkippedFiles.tsx'
+import { dropTarget, ImageChooser } from '../../../try/ImageChooser.tsx'
 import { Reason } from '../../../try/TryResult.tsx'
 import { useEditing } from '../../context.ts'
 import { freeName, modelOf } from '../../recipe.ts'
@@ -46,7 +47,6 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   const teaching = useDetectorTeaching(tool, use, labels)
   const request = useRequest()
   const prompt = useReasonPrompt()
-  const { select, skipped } = useImageSelection()
   const [chosen, setChosen] = useState<StripImage>()
   const [selected, setSelected] = useState(-1)
   const [zoom, setZoom] = useState(1)
@@ -66,8 +66,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
     const first = template.cutFrom ? undefined : template.image
     if (!collection.isLoaded || images.length > 0 || !first || offered.has(first.file)) return
     offered.add(first.file)
-    collection.add([{ file: first.file }])
-    collection.select([])
+    void collection.add([{ file: first.file }])
   }, [collection.isLoaded])
 
   const { picture, error: pictureError } = usePicture(image)
@@ -101,9 +100,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   const save = (work: (reason: string) => Promise<unknown>) =>
     request.run(() =>
       // A label protects no release before the first one, so the engineer need not explain a correction.
-      prompt.attempt((reason) =>
-        work(edit.base > 0 ? reason : 'corrected before the first release'),
-      ),
+      prompt.attempt((reason) => work(edit.base > 0 ? reason : beforeRelease)),
     )
   const confirm = () =>
     save(async (reason) => {
@@ -128,18 +125,9 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
     giveClass(added)
     setAddedClasses([...classes, added])
   }
-  const add = (added: TestImage[]) => {
-    const files = select(added.flatMap((it) => ('file' in it ? it.file : [])))
-    const usable = [...files.map((file) => ({ file })), ...added.filter((it) => 'result' in it)]
-    collection.add(usable)
-    collection.select([])
-    if (!image || labels.isConfirmed(image)) show(usable.at(0))
-  }
-  const onDrop = (event: DragEvent) => {
-    event.stopPropagation() // The editor behind the dialog would take the files too.
-    if (event.defaultPrevented) return
-    event.preventDefault()
-    void droppedFiles(event.dataTransfer).then((files) => add(files.map((file) => ({ file }))))
+  const add = async (added: TestImage[]) => {
+    const first = (await collection.add(added)).at(0)
+    if (!image || labels.isConfirmed(image)) show(first?.image)
   }
 
   const isBusy = teaching.request.busy || request.busy
@@ -182,14 +170,14 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   const instruction = () => {
     if (proposed.pending) return text.proposing
     if (isTooMany) return text.tooMany(maxBoxes(use))
-    if (!isOpen) return isTaught ? text.addMore : text.readyToTeach
+    if (!isOpen) return isTaught || !canTeach ? text.addMore : text.readyToTeach
     if (proposed.proposals) return text.correct
     return all.length === 0 ? words.dragFirst : words.clickOthers
   }
   const edited = labels.edited.filter((it) => it !== image)
   return (
     <Dialog title={words.title(tool || name)} className="label-dialog" persistent onClose={onClose}>
-      <div ref={top} className="label-columns" inert={teaching.request.busy} onDrop={onDrop}>
+      <div ref={top} className="label-columns" inert={teaching.request.busy} {...dropTarget(add)}>
         <div className="label-main">
           <div className="button-row">
             <p className="instruction grow" role="status">
@@ -279,15 +267,8 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
               </li>
             ))}
           </ul>
-          <ImageChooser
-            compact
-            folders
-            label={text.imageInput}
-            prompt={text.addImages}
-            recipe={name}
-            onChosen={add}
-          />
-          <SkippedFiles skipped={skipped} />
+          <ImageChooser name={text.imageInput} recipe={name} onChosen={add} />
+          <ImageNotes product={name} sends={collection.isStored ? isDue : undefined} />
           <Fold title={text.help}>
             {text.helpLines.map((line) => (
               <p key={line}>{line}</p>

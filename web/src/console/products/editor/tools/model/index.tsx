@@ -21,8 +21,7 @@ const sampleModels = ['pcb-pair@1', 'steel@1']
 function ModelSettings({ tool, path, region }: ToolFormProps) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
-  const { edit, recipe, readOnly, models, missing, outdated, template, change, changeText } =
-    useEditing()
+  const { edit, recipe, readOnly, models, missing, outdated, change, changeText } = useEditing()
   const [teaching, setTeaching] = useState(false)
   const name = modelOf(recipe, tool)
   const versions = models.filter(({ ref }) => ref.name === name)
@@ -91,9 +90,7 @@ function ModelSettings({ tool, path, region }: ToolFormProps) {
         </a>
       )}
       {region?.finder && canTeach ? <Fold title={text.rules}>{rules}</Fold> : rules}
-      {teaching && (
-        <TeachDialog tool={tool} shownKey={template.key} onClose={() => setTeaching(false)} />
-      )}
+      {teaching && <TeachDialog tool={tool} onClose={() => setTeaching(false)} />}
     </>
   )
 }

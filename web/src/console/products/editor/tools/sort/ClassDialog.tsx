@@ -1,18 +1,17 @@
-import { useEffect, useRef, useState, type DragEvent } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../../../app/context.ts'
 import { Dialog } from '../../../../../ui/Dialog.tsx'
 import { useRequest } from '../../../../../ui/hooks.ts'
-import { UploadNotes } from '../../../../collection/UploadNotes.tsx'
+import { isDue } from '../../../../collection/additions.ts'
+import { ImageNotes } from '../../../../collection/ImageNotes.tsx'
 import { useReasonPrompt } from '../../../../collection/useReasonPrompt.tsx'
+import { beforeRelease } from '../../../../teach/api.ts'
 import { texts as teachTexts } from '../../../../teach/i18n/index.ts'
 import { ErrorText, Note } from '../../../../ui/layout.tsx'
 import { UploadSteps } from '../../../../ui/Steps.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
-import type { TestImage } from '../../../try/api.ts'
-import { droppedFiles } from '../../../try/files.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
-import { ImageChooser } from '../../../try/ImageChooser.tsx'
-import { SkippedFiles, useImageSelection } from '../../../try/SkippedFiles.tsx'
+import { dropTarget, ImageChooser } from '../../../try/ImageChooser.tsx'
 import { Reason } from '../../../try/TryResult.tsx'
 import { useEditing } from '../../context.ts'
 import { advisedExamples, maxClasses, mayPass, minExamples, placeOf } from './classes.ts'
@@ -74,7 +73,6 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   const teaching = useClassTeaching(tool, examples)
   const request = useRequest()
   const prompt = useReasonPrompt(text.reason)
-  const { select, skipped } = useImageSelection()
   const [warning, setWarning] = useState('')
   const [cell, setCell] = useState<Filter>()
   const [filterID, setFilterID] = useState('')
@@ -123,19 +121,6 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
 
   const isBusy = teaching.request.busy || request.busy
   const isReady = Boolean(examples.numbering.value) && collection.isLoaded
-  const add = (images: TestImage[]) => {
-    const files = select(images.flatMap((it) => ('file' in it ? it.file : [])))
-    const frames = images.filter((it) => 'result' in it)
-    const fits = examples.addFolders([...files.map((file) => ({ file })), ...frames])
-    setWarning(fits ? '' : text.tooMany(maxClasses))
-  }
-  const onDrop = (event: DragEvent) => {
-    event.stopPropagation() // The editor behind the dialog would take the files too.
-    if (event.defaultPrevented) return
-    event.preventDefault()
-    if (!isReady || isBusy) return
-    void droppedFiles(event.dataTransfer).then((files) => add(files.map((file) => ({ file }))))
-  }
   const addRecorded = () =>
     request.run(async () => {
       setWarning((await examples.addRecorded()) > 0 ? '' : text.noRecorded)
@@ -145,9 +130,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
     request.run(() =>
       prompt.attempt(async (reason) => {
         // A label protects no release before the first one, so the engineer need not explain a correction.
-        const leftOut = await examples.save(
-          edit.base > 0 ? reason : 'corrected before the first release',
-        )
+        const leftOut = await examples.save(edit.base > 0 ? reason : beforeRelease)
         setWarning(leftOut.length > 0 ? text.judgedBad(leftOut.join(', ')) : '')
         if (leftOut.length === 0) next()
       }),
@@ -163,7 +146,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
     !examples.hasUnsent || (!blocksLabels && examples.classes.length > 1 && !examples.objects.error)
   return (
     <Dialog title={text.title(tool || name)} className="sort-dialog" persistent onClose={onClose}>
-      <div ref={top} className="sort-content" inert={isBusy} onDrop={onDrop}>
+      <div ref={top} className="sort-content" inert={isBusy} {...dropTarget(collection.add)}>
         {outcome && (
           <ClassResult
             taught={outcome.taught}
@@ -183,14 +166,13 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
         {!!outcome?.budget && <Note tone="warning">{teachText.budgetRaised(outcome.budget)}</Note>}
         {isReady && (
           <ImageChooser
-            folders
-            label={text.images}
+            name={text.images}
             prompt={examples.sortsObjects ? text.dropObjects : text.drop}
             recipe={name}
-            onChosen={add}
+            onChosen={collection.add}
           />
         )}
-        <SkippedFiles skipped={skipped} />
+        {examples.hasTooManyFolders && <Note tone="warning">{text.tooMany(maxClasses)}</Note>}
         {examples.sortsObjects && <ObjectNotes examples={examples} />}
         {isReady && hasProposals && (
           <Note tone="neutral">
@@ -203,7 +185,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
         {examples.contradicted.length > 0 && (
           <Note tone="warning">{text.contradicted(examples.contradicted.join(', '))}</Note>
         )}
-        {collection.isStored && <UploadNotes product={name} />}
+        <ImageNotes product={name} sends={collection.isStored ? isDue : undefined} />
         {isReady && (
           <div className="sort-columns">
             <ClassList {...{ tool, examples }} onGive={at < 0 ? undefined : give} />

@@ -12,12 +12,14 @@ import { disc } from '../pictures.ts'
 import { ClassDialog } from './ClassDialog.tsx'
 import { classesOf } from './classes.ts'
 import { texts } from './i18n/index.ts'
+import { imagesInFolders } from './useExamples.ts'
 
 function SortSettings({ tool, path, region, addCheck }: ToolFormProps) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
-  const { recipe, readOnly, missing, outdated, changeText } = useEditing()
-  const [isOpen, setOpen] = useState(false)
+  const { name: product, recipe, readOnly, missing, outdated, changeText } = useEditing()
+  // Folders that were added before this check leave nothing to ask, so the dialog opens at once.
+  const [isOpen, setOpen] = useState(imagesInFolders(product).length > 0)
   const model = modelOf(recipe, tool)
   const classes = classesOf(recipe, tool)
   const isMissing = missing.includes(model) || classes.length < 2

@@ -1,5 +1,5 @@
 // The examples of a classifier, which are the regions or the objects of the collection's images.
-import { useMemo, useState } from 'react'
+import { useEffect, useMemo, useState } from 'react'
 import { hasFullImage } from '../../../../../api/images.ts'
 import { call, longCall } from '../../../../../api/routes.ts'
 import type { ClassLabel, TestItem } from '../../../../../wire.gen.ts'
@@ -9,15 +9,14 @@ import {
   hasOtherFault,
   setClasses,
 } from '../../../../collection/additions.ts'
-import { actions, isForTeaching, labelOf } from '../../../../collection/images.ts'
-import { toForm, type StripImage, type TestImage } from '../../../try/api.ts'
-import { pathOf } from '../../../try/files.ts'
+import { actions, isForTeaching, isReserved, labelOf } from '../../../../collection/images.ts'
+import { toForm, type StripImage } from '../../../try/api.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
 import { useAnswer } from '../../../try/useAnswer.ts'
 import { useEditing } from '../../context.ts'
 import { findersOf, toolOf } from '../../objects/rules.ts'
 import { textAt, toolsOf } from '../../recipe.ts'
-import { addClasses, classesOf, findLabel, folderClasses, maxClasses, mayPass } from './classes.ts'
+import { addClasses, classesOf, findLabel, maxClasses, mayPass } from './classes.ts'
 import { newClasses, placeOf, sortedRegions, sortedShapes } from './classes.ts'
 import type { SortClass, SortedRegion } from './classes.ts'
 import { useObjects } from './useObjects.ts'
@@ -56,7 +55,12 @@ const recordedParts = 30
 /** The node takes at most so many items in one request. */
 const maxItems = 1000
 
-const isReserved = ({ use }: TestItem) => use === 'IMAGE_USE_TESTING'
+/** The images whose folder has been made their class. */
+const sortedByFolder = new WeakSet<StripImage>()
+
+/** The added images whose folder is not their class yet. */
+export const imagesInFolders = (product: string) =>
+  additionsOf(product).all.filter(({ folder, image }) => folder && !sortedByFolder.has(image))
 
 /** The classes that an image has got, but that its item does not show yet. */
 function givenTo(image: StripImage, item: TestItem): Numbers {
@@ -88,6 +92,7 @@ export function useExamples(tool: string) {
   const { by } = collection.user
   const [changes, setChanges] = useState(0)
   const [unsure, setUnsure] = useState<string[]>([])
+  const [hasTooManyFolders, setTooManyFolders] = useState(false)
   const askLast = (signal: AbortSignal) =>
     longCall('POST /v1/recipes/check', { body: toForm({ classNumbersOf: name }, []), signal })
   const numbering = useAnswer(useMemo(() => askLast, [name]))
@@ -156,24 +161,23 @@ export function useExamples(tool: string) {
   const objectRegions = sortedShapes(recipe, collection.view).filter(
     (it) => it.finder && toolOf(recipe, it) === tool,
   )
-  /** Adds images, and gives each file the class of its folder. Returns false if there are too many folders. */
-  const addFolders = (images: TestImage[]) => {
-    const folders = folderClasses(images.map((it) => ('file' in it ? pathOf(it.file) : '')))
-    const known = add(folders.filter(Boolean))
-    if (!known) return false
+  // Each added file gets the class of its folder.
+  useEffect(() => {
+    const waiting = imagesInFolders(name)
+    if (!numbering.value || waiting.length === 0) return
+    const known = add(waiting.map(({ folder }) => folder!))
+    setTooManyFolders(!known)
     // The objects of these images are not found yet, so their region gets the class.
     const places = [
       ...sortedRegions(recipe, collection.view).flatMap((it) => (it.tool === tool ? it.name : [])),
       ...objectRegions.map(({ path }) => textAt(recipe, [...path, 'name'])),
     ]
-    for (const [i, image] of images.entries()) {
-      const label = known.find((it) => it.name === folders[i])
+    for (const { image, folder } of waiting) {
+      sortedByFolder.add(image)
+      const label = known?.find((it) => it.name === folder)
       if (label) for (const place of places) give(image, place, label.number)
     }
-    collection.add(images)
-    collection.select([])
-    return true
-  }
+  }, [collection.addedCount, numbering.value])
   /** Shows the latest recorded parts. Such a part joins the collection only if it gets a class. */
   const addRecorded = async () => {
     const query = { recipe: name, full_size: true, page_size: recordedParts }
@@ -187,7 +191,7 @@ export function useExamples(tool: string) {
       if (shown.has(id)) continue
       shown.add(id)
       const image = { result: id, name: frame?.serial || id.slice(0, 8) }
-      addImages(name, [image], { view: frame?.view, reference: frame?.reference })
+      await addImages(name, [image], { view: frame?.view, reference: frame?.reference })
     }
     setUnsure(first.results.map(({ id }) => id))
     return results.length
@@ -273,7 +277,7 @@ export function useExamples(tool: string) {
     return leftOut
   }
   return {
-    ...{ all, classes, changes, numbering, objects, give, add, addFolders, addRecorded },
+    ...{ all, classes, changes, numbering, objects, give, add, addRecorded, hasTooManyFolders },
     save: (reason: string) => save(reason).finally(collection.reload),
     discard: () => collection.images.forEach((it) => unsent.delete(it)),
     sortsObjects: objectRegions.length > 0,

@@ -67,7 +67,6 @@ export const en = {
   oneSize: 'All boxes have one size, so the size of a part is not checked.',
   images: 'Images',
   imageInput: 'Images to mark',
-  addImages: 'Add images',
   boxes: (n: number) => `${n} marked`,
   notConfirmed: 'Not confirmed',
   taughtFrom: (n: number) => `Confirmed images: ${n}. Only these are taught.`,

@@ -65,7 +65,6 @@ export const zh: typeof en = {
   oneSize: '所有方框大小相同，因此不检查工件的尺寸。',
   images: '图像',
   imageInput: '待标注的图像',
-  addImages: '添加图像',
   boxes: (n) => `已标出 ${n} 个`,
   notConfirmed: '未确认',
   taughtFrom: (n) => `已确认的图像：${n}。只示教这些图像。`,

@@ -22,7 +22,7 @@ export const en = {
   atBorder: (n: number) => `Objects that are left out, because they reach the border: ${n}.`,
   noObjects: (images: string) => `No whole object was found in these images: ${images}`,
   tooMany: (max: number) =>
-    `Nothing was added, because a check has at most ${max} classes. Drop fewer folders.`,
+    `The folders gave no classes, because a check has at most ${max}. Add fewer folders.`,
   contradicted: (files: string) =>
     `These images are also in the folder of another class, so check their labels: ${files}`,
   className: 'Name of the class',

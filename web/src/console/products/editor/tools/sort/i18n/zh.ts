@@ -22,7 +22,7 @@ export const zh: typeof en = {
   dropObjects: '请将图像拖到此处。找到的每个物体都会成为下方的一个示例。',
   atBorder: (n) => `因触及边缘而未采用的物体：${n} 个。`,
   noObjects: (images) => `以下图像中未找到完整的物体：${images}`,
-  tooMany: (max) => `一项检查最多有 ${max} 个类别，因此未添加任何内容。请减少文件夹。`,
+  tooMany: (max) => `一项检查最多有 ${max} 个类别，因此未按文件夹设置类别。请减少文件夹。`,
   contradicted: (files) => `以下图像也出现在另一类别的文件夹中，请检查其标注：${files}`,
   className: '类别名称',
   newClass: '新类别',

@@ -1,23 +1,20 @@
 // Folders whose names and annotations say which images are good or bad. The node reads them with the code of "assay teach".
-import { useState } from 'react'
 import { longCall } from '../../../api/routes.ts'
-import { NodeText } from '../../../problems/NodeText.tsx'
-import type { Box, LabelledFile } from '../../../wire.gen.ts'
-import { ErrorText } from '../../ui/layout.tsx'
-import { useTexts } from '../../ui/useTexts.ts'
+import type { Box, LabelledFile, LabelFoldersRequest } from '../../../wire.gen.ts'
 import { isHidden, isImage, pathOf, selectImages, stemOf, type Skipped } from './files.ts'
 import { decodeImage } from './formats.ts'
 import { texts } from './i18n/index.ts'
-import { SkippedFiles } from './SkippedFiles.tsx'
+
+export type Label = 'good' | 'bad'
 
 export interface LabelledImage {
   file: File
-  label: 'good' | 'bad'
-  /** The class of the defect, or ''. */
-  class: string
-  boxes: Box[]
+  label?: Label
+  /** The class of the defect. */
+  class?: string
+  boxes?: Box[]
   /** The image lies in a folder such as val or test, so it must not be taught. */
-  isReserved: boolean
+  isReserved?: boolean
 }
 
 /** The node reads these files. Of any other file it needs only the name. */
@@ -86,72 +83,42 @@ async function describe(files: File[]) {
   return described
 }
 
-interface Remarks {
-  skipped: Skipped
-  notes?: string[]
-  error?: string
+async function askNode(files: File[], body: LabelFoldersRequest) {
+  if (JSON.stringify(body).length > maxRequestLength) {
+    const language = document.documentElement.lang.startsWith('zh') ? 'zh' : 'en'
+    throw new Error(texts[language].tooManyAnnotations)
+  }
+  const { images, reserved, notes } = await longCall('POST /v1/folder-labels', { body })
+  const byPath = new Map(files.map((file) => [pathOf(file), file]))
+  const toImage = (it: LabelledFile): LabelledImage => ({
+    file: byPath.get(it.path)!,
+    label: it.defective ? 'bad' : 'good',
+    class: it.class,
+    boxes: it.boxes,
+    isReserved: reserved.includes(it),
+  })
+  return { images: [...images, ...reserved].map(toImage), notes }
 }
 
+const isInFolder = (file: File) => pathOf(file).includes('/')
+
 /**
- * Labels the files that a person has given as good or as bad. That label applies only where neither a folder's name nor
- * an annotation says more. `remarks` shows what the latest call has left out or refused.
+ * Picks the images among some files, and labels them. `label` applies where neither a folder's name nor an annotation
+ * says more. Without `label`, annotations are not read, because their boxes may mark parts instead of defects.
  */
-export function useLabelledFiles() {
-  const text = useTexts(texts)
-  const [{ skipped, notes = [], error }, setRemarks] = useState<Remarks>({ skipped: {} })
-  const askNode = async (chosen: File[], label: LabelledImage['label']) => {
-    const visible = chosen.filter((it) => !isHidden(it))
+export async function labelFiles(
+  files: File[],
+  label?: Label,
+): Promise<{ images: LabelledImage[]; skipped: Skipped; notes?: string[] }> {
+  const { images, skipped } = selectImages(files)
+  if (label && (files.some(isInFolder) || (files.length > 1 && files.some(isAnnotation)))) {
+    const visible = files.filter((it) => !isHidden(it))
     const body = { files: await describe(visible), defective: label === 'bad' }
-    if (JSON.stringify(body).length > maxRequestLength) throw new Error(text.tooManyAnnotations)
-    const answer = await longCall('POST /v1/folder-labels', { body })
-    const { hidden } = selectImages(chosen).skipped
-    setRemarks({ skipped: hidden ? { hidden } : {}, notes: answer.notes })
-    const byPath = new Map(visible.map((file) => [pathOf(file), file]))
-    const toImage = (it: LabelledFile, isReserved: boolean): LabelledImage => ({
-      file: byPath.get(it.path)!,
-      label: it.defective ? 'bad' : 'good',
-      class: it.class,
-      boxes: it.boxes,
-      isReserved,
-    })
-    return [
-      ...answer.images.map((it) => toImage(it, false)),
-      ...answer.reserved.map((it) => toImage(it, true)),
-    ]
+    const { hidden } = skipped
+    return { ...(await askNode(visible, body)), skipped: hidden ? { hidden } : {} }
   }
-  const labelFiles = async (
-    chosen: File[],
-    label: LabelledImage['label'],
-  ): Promise<LabelledImage[]> => {
-    const hasLayout = chosen.some(
-      (it) => pathOf(it).includes('/') || (chosen.length > 1 && isAnnotation(it)),
-    )
-    if (hasLayout) {
-      return askNode(chosen, label).catch(({ message }: Error) => {
-        setRemarks({ skipped: {}, error: text.nothingAdded(message.replace(/^invalid: /, '')) })
-        return []
-      })
-    }
-    const selection = selectImages(chosen)
-    setRemarks({ skipped: selection.skipped })
-    return selection.images.map((file) => ({
-      file,
-      label,
-      class: '',
-      boxes: [],
-      isReserved: false,
-    }))
-  }
-  const remarks = (
-    <>
-      <SkippedFiles skipped={skipped} />
-      {notes.map((note) => (
-        <p key={note} className="skipped-files">
-          <NodeText>{note}</NodeText>
-        </p>
-      ))}
-      {error && <ErrorText error={error} />}
-    </>
-  )
-  return { labelFiles, remarks }
+  const body = { files: images.map((it) => ({ path: pathOf(it) })), assumeNothing: true }
+  const named = images.some(isInFolder) ? (await askNode(images, body)).images : []
+  const byFile = new Map(named.map((it) => [it.file, it]))
+  return { images: images.map((file) => byFile.get(file) ?? { file, label }), skipped }
 }
