@@ -14,7 +14,9 @@ import { AccountDialog, BarrierDialog, OperatorDialog } from '../auth/AuthDialog
 import { EntryDialog } from '../auth/FirstAdminDialog.tsx'
 import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
+import { ExportDialog } from '../export/ExportDialog.tsx'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
+import { LineView } from '../line/LineView.tsx'
 import { PartReport } from '../report/PartReport.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
@@ -28,7 +30,7 @@ import { AppContext, type AppContextValue } from './context.ts'
 import { navigate, useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
-import { actions, consoleViews, views, type Action } from './views.ts'
+import { consoleViews } from './views.ts'
 
 const Console = lazy(() => import('../console/Console.tsx'))
 
@@ -45,8 +47,7 @@ export function App({ store }: { store: ReviewStore }) {
   const route = useRoute()
   const { identity, setIdentity, barrier } = useIdentity()
   const [typedName, setTypedName] = useState(loadOperator)
-  const [action, setAction] = useState<Action>()
-  const [dialog, setDialog] = useState<'operator' | 'password'>()
+  const [dialog, setDialog] = useState<'operator' | 'password' | 'export'>()
 
   // The operator is the name that this tab shows, whatever another tab stores. A typed name expires with its shift.
   const operator = identity ? identity.name || (loadOperator() && typedName) : ''
@@ -56,7 +57,7 @@ export function App({ store }: { store: ReviewStore }) {
     [store, operator],
   )
 
-  const view = identity ? views.find(({ name }) => name === route.view) : undefined
+  const showsLine = !!identity && route.view === 'line'
   const showsConsole = consoleViews.some((name) => name === route.view)
   const [consoleOpened, setConsoleOpened] = useState(false)
   if (showsConsole && !consoleOpened) setConsoleOpened(true)
@@ -64,8 +65,9 @@ export function App({ store }: { store: ReviewStore }) {
   const showsRun = route.view === 'run'
   const showsReport = route.view === 'part'
   const showsReview =
-    showsList || (identity !== undefined && !showsRun && !showsConsole && !showsReport && !view)
-  const activeTab = showsConsole ? route.view : (view?.name ?? 'queue')
+    showsList ||
+    (identity !== undefined && !showsRun && !showsConsole && !showsReport && !showsLine)
+  const activeTab = showsConsole || showsLine ? route.view : 'queue'
 
   // A plant that has never had a product opens on New product, unless a link names another view.
   const isHome = useMemo(() => !location.hash, [route]) // the URL changes before the route does
@@ -132,11 +134,9 @@ export function App({ store }: { store: ReviewStore }) {
       <div className="page" hidden={showsRun} onMouseDown={keepFocusOnPage}>
         <TopBar
           settings={settings}
-          hasConsole={Boolean(identity)}
+          isLoggedIn={Boolean(identity)}
           activeTab={activeTab}
-          views={identity ? views : []}
-          actions={identity ? actions : []}
-          onAction={setAction}
+          onExport={() => setDialog('export')}
           onOperatorClick={() => setDialog('operator')}
         />
         <Banner
@@ -153,17 +153,10 @@ export function App({ store }: { store: ReviewStore }) {
           </Activity>
         )}
         {showsReport && identity && <PartReport key={route.params.id} id={route.params.id ?? ''} />}
-        {view && identity && (
-          <view.Component route={route} identity={identity} operator={operator} />
-        )}
+        {showsLine && <LineView {...{ route, identity, operator }} />}
       </div>
-      {action && identity && (
-        <action.Component
-          route={route}
-          identity={identity}
-          operator={operator}
-          onClose={() => setAction(undefined)}
-        />
+      {dialog === 'export' && identity && (
+        <ExportDialog {...{ route, identity, operator }} onClose={closeDialog} />
       )}
       <ConflictDialogs />
       {barrier && <BarrierDialog barrier={barrier} />}

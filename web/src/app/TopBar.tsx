@@ -7,30 +7,36 @@ import { Logo } from '../ui/Logo.tsx'
 import { useApp } from './context.ts'
 import { href } from './route.ts'
 import type { Settings } from './settings.ts'
-import { consoleViews, type Action, type View } from './views.ts'
+import { consoleViews } from './views.ts'
 
 interface Props {
   settings: Settings
-  hasConsole: boolean
+  isLoggedIn: boolean
   activeTab: string
-  views: View[]
-  actions: Action[]
-  onAction(action: Action): void
+  onExport(): void
   onOperatorClick(): void
 }
 
-export function TopBar(props: Props) {
-  const { settings, hasConsole, activeTab, views, actions } = props
+export function TopBar({ settings, isLoggedIn, activeTab, onExport, onOperatorClick }: Props) {
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
   const trouble = troubleOf(snapshot)
   const menuID = useId()
-  const entries = [
-    ...actions.map((it) => ({ title: it.title(t), run: () => props.onAction(it) })),
-    { title: t.language, run: settings.toggleLanguage },
-    { title: t.theme, run: settings.toggleTheme },
-    ...(operator ? [{ title: t.changeOperator, run: props.onOperatorClick }] : []),
-  ]
+  const entry = (title: string, onClick: () => void) => (
+    <button
+      className="tool-button"
+      popoverTarget={menuID}
+      popoverTargetAction="hide"
+      onClick={onClick}
+    >
+      {title}
+    </button>
+  )
+  const tab = (name: string, title: string) => (
+    <a key={name} className="tab" href={`#${name}`} aria-current={activeTab === name}>
+      {title}
+    </a>
+  )
   const reviewLink = scope.list === 'results' ? '#' : href(scope.list, paramsOf(scope))
   return (
     <header className="top-bar">
@@ -42,23 +48,10 @@ export function TopBar(props: Props) {
         {t.title}
         {!isFiltered(scope) && <span className="count">{snapshot.openCount}</span>}
       </a>
-      {views.map((view) => (
-        <a
-          key={view.name}
-          className="tab"
-          href={`#${view.name}`}
-          aria-current={activeTab === view.name}
-        >
-          {view.title(t)}
-        </a>
-      ))}
-      {hasConsole && (
+      {isLoggedIn && tab('line', t.statistics.line)}
+      {isLoggedIn && (
         <nav className="console-tabs" aria-label={t.console}>
-          {consoleViews.map((name) => (
-            <a key={name} className="tab" href={`#${name}`} aria-current={activeTab === name}>
-              {t.consolePages[name]}
-            </a>
-          ))}
+          {consoleViews.map((name) => tab(name, t.consolePages[name]))}
         </nav>
       )}
       <span className="grow" />
@@ -74,17 +67,10 @@ export function TopBar(props: Props) {
         <Menu size={17} />
       </button>
       <div id={menuID} className="top-menu" popover="auto">
-        {entries.map(({ title, run }) => (
-          <button
-            key={title}
-            className="tool-button"
-            popoverTarget={menuID}
-            popoverTargetAction="hide"
-            onClick={run}
-          >
-            {title}
-          </button>
-        ))}
+        {isLoggedIn && entry(t.export.title, onExport)}
+        {entry(t.language, settings.toggleLanguage)}
+        {entry(t.theme, settings.toggleTheme)}
+        {operator && entry(t.changeOperator, onOperatorClick)}
       </div>
     </header>
   )

@@ -8,7 +8,7 @@ import type { Box } from '../../wire.gen.ts'
 import { maxViewWidth, Reason, TryResult } from '../products/try/TryResult.tsx'
 import { useAnswer } from '../products/try/useAnswer.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { ErrorText, Note } from '../ui/layout.tsx'
+import { Checkbox, ErrorText, Note } from '../ui/layout.tsx'
 import { Button, Stamp } from '../versions/parts.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -92,10 +92,7 @@ function Picture({ entry, marks }: { entry: Entry; marks?: boolean }) {
       {answer.pending && <progress aria-label={text.judging} />}
       <ErrorText error={request.error || answer.error} />
       {answer.value?.judgement.heatmap && (
-        <label className="check">
-          <input type="checkbox" checked={heatmap} onChange={() => setHeatmap(!heatmap)} />
-          {text.heatmap}
-        </label>
+        <Checkbox label={text.heatmap} checked={heatmap} onChange={() => setHeatmap(!heatmap)} />
       )}
     </TryResult>
   )
@@ -145,14 +142,11 @@ export function ImageDialog({ tour, onTour }: { tour: Tour; onTour(tour?: Tour):
       {user.canChange && (
         <div className="button-row">
           {filters.bad(item) && (
-            <label className="check">
-              <input
-                type="checkbox"
-                checked={!!marks}
-                onChange={() => onTour({ ...tour, marks: !marks })}
-              />
-              {text.mark}
-            </label>
+            <Checkbox
+              label={text.mark}
+              checked={!!marks}
+              onChange={() => onTour({ ...tour, marks: !marks })}
+            />
           )}
           <span className="grow" />
           <ItemActions key={item.id} items={[item]} {...{ teachesGood, onDone }} />

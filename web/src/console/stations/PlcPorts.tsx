@@ -4,7 +4,7 @@ import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Warnings } from '../../problems/Warnings.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Field, Loaded, Note } from '../ui/layout.tsx'
+import { Card, Checkbox, Field, Loaded, Note } from '../ui/layout.tsx'
 import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -137,14 +137,11 @@ function StringFormat({ port, onChange }: { port: PlcPort; onChange(to: Partial<
           ))}
         </select>
       </Field>
-      <label className="check">
-        <input
-          type="checkbox"
-          checked={port.lowByteFirst}
-          onChange={({ target }) => onChange({ lowByteFirst: target.checked })}
-        />
-        {text.lowByteFirst}
-      </label>
+      <Checkbox
+        label={text.lowByteFirst}
+        checked={port.lowByteFirst}
+        onChange={(isOn) => onChange({ lowByteFirst: isOn })}
+      />
     </>
   )
 }

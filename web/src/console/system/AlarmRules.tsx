@@ -10,7 +10,7 @@ import type {
   SetAlarmRulesRequest,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Field, Loaded, Status } from '../ui/layout.tsx'
+import { Card, Checkbox, Field, Loaded, Status } from '../ui/layout.tsx'
 import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -209,14 +209,11 @@ function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) 
           </div>
         </>
       )}
-      <label className="check">
-        <input
-          type="checkbox"
-          checked={!rule.disabled}
-          onChange={(event) => setRule({ ...rule, disabled: !event.target.checked })}
-        />
-        {text.raise}
-      </label>
+      <Checkbox
+        label={text.raise}
+        checked={!rule.disabled}
+        onChange={(isOn) => setRule({ ...rule, disabled: !isOn })}
+      />
       {!rule.disabled && (
         <>
           <div className="fields" key={rule.kind}>

@@ -4,7 +4,7 @@ import { apiURL } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { WarningList } from '../../problems/Warnings.tsx'
 import { Explanation } from '../../ui/Explanation.tsx'
-import { Card, Loaded, Note } from '../ui/layout.tsx'
+import { Card, Checkbox, Loaded, Note } from '../ui/layout.tsx'
 import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -25,14 +25,11 @@ export function Backup({ identity }: ViewProps) {
           <>
             <Card title={text.make}>
               <p>{text.contents}</p>
-              <label className="check">
-                <input
-                  type="checkbox"
-                  checked={withImages}
-                  onChange={(e) => setWithImages(e.target.checked)}
-                />
-                {text.withImages(Math.ceil(Number(storage?.imageBytes ?? 0) / 1e6))}
-              </label>
+              <Checkbox
+                label={text.withImages(Math.ceil(Number(storage?.imageBytes ?? 0) / 1e6))}
+                checked={withImages}
+                onChange={setWithImages}
+              />
               <Note tone="warning">{text.secret}</Note>
               <div className="button-row">
                 <a

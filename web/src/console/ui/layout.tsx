@@ -97,6 +97,19 @@ export function Field(props: { label: string; hint?: string; children: ReactNode
   )
 }
 
+interface CheckboxProps {
+  label: ReactNode
+  checked: boolean
+  onChange(isOn: boolean): void
+}
+
+export const Checkbox = ({ label, checked, onChange }: CheckboxProps) => (
+  <label className="check">
+    <input type="checkbox" checked={checked} onChange={({ target }) => onChange(target.checked)} />
+    {label}
+  </label>
+)
+
 export type Tone = 'good' | 'warning' | 'bad' | 'neutral'
 
 /** A state in a word or two. The words carry the meaning; the colour only helps. */

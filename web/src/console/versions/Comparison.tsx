@@ -4,7 +4,7 @@ import { Fold } from '../../ui/Fold.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Release, TemplateFile } from '../../wire.gen.ts'
-import { Card, ErrorText, Field } from '../ui/layout.tsx'
+import { Card, Checkbox, ErrorText, Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { draftNumber, isOpen, isRetirement, linkTo, modelLabels } from './api.ts'
@@ -131,10 +131,7 @@ function Differences({ before, after }: { before: Content; after: Content }) {
       {!sameText && (
         <Fold title={text.asYaml}>
           {before.yaml && (
-            <label className="check">
-              <input type="checkbox" checked={whole} onChange={() => setWhole(!whole)} />
-              {text.wholeFile}
-            </label>
+            <Checkbox label={text.wholeFile} checked={whole} onChange={() => setWhole(!whole)} />
           )}
           <YamlDiff before={before.yaml} after={after.yaml} whole={whole} />
         </Fold>

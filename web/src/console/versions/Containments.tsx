@@ -8,7 +8,7 @@ import { formatDateTime } from '../../i18n/index.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import type { Containment, ContainmentItem, ContainmentStep } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
+import { Card, Checkbox, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -198,14 +198,11 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
             </p>
           )}
           {action === 'apply' && unjudgedOptional && (
-            <label className="check">
-              <input
-                type="checkbox"
-                checked={withUnjudged}
-                onChange={() => setWithUnjudged(!withUnjudged)}
-              />
-              {text.alsoUnjudged(unjudged)}
-            </label>
+            <Checkbox
+              label={text.alsoUnjudged(unjudged)}
+              checked={withUnjudged}
+              onChange={() => setWithUnjudged(!withUnjudged)}
+            />
           )}
         </FormDialog>
       )}

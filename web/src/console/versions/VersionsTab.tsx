@@ -7,7 +7,7 @@ import { longCall } from '../../api/routes.ts'
 import type { Draft, Release } from '../../wire.gen.ts'
 import { ExportProduct } from '../products/Archive.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Status } from '../ui/layout.tsx'
+import { Card, Checkbox, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, linkTo, selectorsOf, type Tab, type RecipeHistory, type TabProps } from './api.ts'
@@ -88,10 +88,7 @@ function RetireDialog({ recipe, user, reload, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>{text.effect}</p>
-      <label className="check">
-        <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
-        {text.force}
-      </label>
+      <Checkbox label={text.force} checked={force} onChange={() => setForce(!force)} />
     </FormDialog>
   )
 }

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { Fold } from '../../../ui/Fold.tsx'
 import { InstallAddon } from '../../addons/Addon.tsx'
-import { Note } from '../../ui/layout.tsx'
+import { Checkbox, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { Reason } from '../try/TryResult.tsx'
 import { CheckCards, CheckChoices } from './CheckCards.tsx'
@@ -123,21 +123,19 @@ function Placing({ bench, hasTitle }: { bench: Bench; hasTitle?: boolean }) {
       </p>
       {added.pending && <progress aria-label={text.proposing} />}
       {!check?.isRound && outlinesOf(tool).includes('circle') && (
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={bench.drawsCircle}
-            onChange={({ target }) => bench.setWantsCircle(target.checked)}
-          />
-          {text.drawCircle}
-        </label>
+        <Checkbox
+          label={text.drawCircle}
+          checked={bench.drawsCircle}
+          onChange={bench.setWantsCircle}
+        />
       )}
       {adding?.isPack && <PackChoice bench={bench} />}
       <FirstQuestion bench={bench} />
       {added.error && (
         <Note tone={adding?.isDrawn ? 'warning' : 'neutral'}>
           <b>{adding?.isDrawn ? text.noProposal : text.notInWholeImage}</b>{' '}
-          <Reason>{added.error}</Reason>
+          <Reason>{added.error}</Reason>{' '}
+          {check?.name === 'count' && !pack && <b>{countTexts[language].tryExamples}</b>}
         </Note>
       )}
       <Buttons bench={bench}>

@@ -202,7 +202,7 @@ export function Editor(props: Props) {
         </button>
       )}
       <span className="grow" />
-      <LimitsButton disabled={isBlocked || check.pending || template.pending} />
+      {!isEmpty && <LimitsButton disabled={isBlocked || check.pending || template.pending} />}
       <SaveButton editKey={editKey} canSave={isDirty && !isBlocked && !check.pending} />
     </div>
   )

@@ -78,41 +78,20 @@ function useSave(editKey: string) {
   return { keep, release, waiting }
 }
 
-interface Props {
-  editKey: string
-  canSave: boolean
-}
-
-export function SaveButton({ editKey, canSave }: Props) {
+/** A new product replaces no version, so it has no change to confirm and needs no reason. */
+export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boolean }) {
   const text = useTexts(texts).save
-  const { isNew } = useContext(SavingContext)!
-  const [open, setOpen] = useState(false)
-  if (isNew) return <CreateButton {...{ editKey, canSave }} />
-  return (
-    <>
-      <button className="button-primary" disabled={!canSave} onClick={() => setOpen(true)}>
-        {text.action}
-      </button>
-      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
-    </>
-  )
-}
-
-/** A new product replaces no version, so there is no change to confirm and no reason to ask for. */
-function CreateButton({ editKey, canSave }: Props) {
-  const text = useTexts(texts).save
-  const { reason = text.firstReason } = useContext(SavingContext)!
+  const { isNew, reason = text.firstReason } = useContext(SavingContext)!
   const { release } = useSave(editKey)
   const { busy, error, run, cancel } = useRequest()
+  const [open, setOpen] = useState(false)
+  const press = () => (isNew ? run((work) => release(reason, work)) : setOpen(true))
   return (
     <>
-      <button
-        className="button-primary"
-        disabled={!canSave || busy}
-        onClick={() => run((work) => release(reason, work))}
-      >
-        {text.create}
+      <button className="button-primary" disabled={!canSave || busy} onClick={press}>
+        {isNew ? text.create : text.action}
       </button>
+      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
       {/* The dialog is modal, because an edit that is made meanwhile would be lost. */}
       {busy && (
         <Dialog title={text.create} persistent onClose={cancel}>

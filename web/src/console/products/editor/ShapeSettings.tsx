@@ -3,7 +3,7 @@ import { Copy } from 'lucide-react'
 import { useState } from 'react'
 import { Fold } from '../../../ui/Fold.tsx'
 import type { Size } from '../../../viewer/geometry.ts'
-import { Field } from '../../ui/layout.tsx'
+import { Checkbox, Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { asCircle, isCircle } from './circle.ts'
 import { useEditing } from './context.ts'
@@ -81,24 +81,18 @@ export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShap
             </div>
           )}
           {mayBe('circle') && shape.corners.length > 2 && (
-            <label className="check">
-              <input
-                type="checkbox"
-                checked={isRound}
-                onChange={() => onChanged(isRound ? boxOutline(bounds) : asCircle(shape))}
-              />
-              {text.circle}
-            </label>
+            <Checkbox
+              label={text.circle}
+              checked={isRound}
+              onChange={() => onChanged(isRound ? boxOutline(bounds) : asCircle(shape))}
+            />
           )}
           {mayBe('polygon') && shape.corners.length > 2 && !isRound && (
-            <label className="check">
-              <input
-                type="checkbox"
-                checked={!isBox}
-                onChange={() => onChanged(isBox ? { ...shape, isBox: false } : boxOutline(bounds))}
-              />
-              {text.polygon}
-            </label>
+            <Checkbox
+              label={text.polygon}
+              checked={!isBox}
+              onChange={() => onChanged(isBox ? { ...shape, isBox: false } : boxOutline(bounds))}
+            />
           )}
           {!isBox && !isRound && !readOnly && <p className="muted">{text.polygonHint}</p>}
           {!readOnly && <p className="muted">{text.moveHint}</p>}
@@ -202,14 +196,11 @@ export function LocatorSettings() {
       {isLocator(align) ? (
         <Symmetry byEdges={align === 'rigid'} />
       ) : (
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={align === 'translation'}
-            onChange={({ target }) => choose(target.checked ? 'translation' : 'none')}
-          />
-          {text.correctShift}
-        </label>
+        <Checkbox
+          label={text.correctShift}
+          checked={align === 'translation'}
+          onChange={(isOn) => choose(isOn ? 'translation' : 'none')}
+        />
       )}
       {align === 'translation' && <p className="muted">{text.correctShiftHint}</p>}
       {align === 'translation' && maxShift > 0 && (

@@ -1,7 +1,7 @@
 // Controls that each show and change one key of the recipe, with the node's objection to it.
 import { useLayoutEffect, useRef, useState, type InputHTMLAttributes, type ReactNode } from 'react'
 import { NodeText } from '../../../problems/NodeText.tsx'
-import { Field } from '../../ui/layout.tsx'
+import { Checkbox, Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { describeProblem, useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
@@ -182,16 +182,7 @@ export function FlagSetting(props: Props & { onChanged?(on: boolean): void }) {
   const { value, set } = useSetting(props)
   const { onChanged = (on: boolean) => set(on || undefined) } = props
   if (!useIsShown(props)) return null
-  return (
-    <label className="check">
-      <input
-        type="checkbox"
-        checked={value === true}
-        onChange={(e) => onChanged(e.target.checked)}
-      />
-      {props.label}
-    </label>
-  )
+  return <Checkbox label={props.label} checked={value === true} onChange={onChanged} />
 }
 
 interface NameProps {

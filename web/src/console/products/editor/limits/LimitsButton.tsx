@@ -10,7 +10,7 @@ import type { FittedSettings, LimitOutlier, ProposedLimits } from '../../../../w
 import { filters } from '../../../collection/images.ts'
 import { MistakeCounts } from '../../../collection/MistakeCounts.tsx'
 import type { Mistake } from '../../../collection/mistakes.ts'
-import { ErrorText, Note } from '../../../ui/layout.tsx'
+import { Checkbox, ErrorText, Note } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { ChangeList } from '../../../versions/ChangeList.tsx'
 import type { StripImage } from '../../try/api.ts'
@@ -243,14 +243,11 @@ function LeftOut({ limits, onShow }: { limits: Limits; onShow(image: StripImage)
               onShow={() => onShow(image)}
             />
             <span>{why}</span>
-            <label className="check">
-              <input
-                type="checkbox"
-                checked={included.includes(image)}
-                onChange={({ target }) => include(image, target.checked)}
-              />
-              {text.include}
-            </label>
+            <Checkbox
+              label={text.include}
+              checked={included.includes(image)}
+              onChange={(isOn) => include(image, isOn)}
+            />
           </li>
         ))}
       </ul>

@@ -5,7 +5,7 @@ import { builtInLabel } from '../../../../i18n/index.ts'
 import { parseVerdict } from '../../../../state/item.ts'
 import { VerdictBadge } from '../../../../ui/badges.tsx'
 import type { RegionResult } from '../../../../wire.gen.ts'
-import { ErrorText, Field } from '../../../ui/layout.tsx'
+import { Checkbox, ErrorText, Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { CheckChoices } from '../CheckCards.tsx'
 import { useEditing } from '../context.ts'
@@ -108,16 +108,13 @@ export function ObjectSettings({ region }: { region: Shape }) {
         </Field>
       </div>
       {sides.length > 0 && <p className="muted">{text.ignoredHint}</p>}
-      <label className="check">
-        <input
-          type="checkbox"
-          checked={textAt(recipe, least) === '0'}
-          onChange={({ target: { checked } }) =>
-            changeText((yaml) => (checked ? setValue(yaml, least, 0) : removeValue(yaml, least)))
-          }
-        />
-        {text.nonePasses}
-      </label>
+      <Checkbox
+        label={text.nonePasses}
+        checked={textAt(recipe, least) === '0'}
+        onChange={(checked) =>
+          changeText((yaml) => (checked ? setValue(yaml, least, 0) : removeValue(yaml, least)))
+        }
+      />
     </>
   )
 }

@@ -1,4 +1,5 @@
 // The form of a tool that compares a colour with that of a good part.
+import { Checkbox } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
@@ -45,18 +46,15 @@ function ColourSettings({ path, result, follow }: ToolFormProps) {
       >
         {text.take}
       </button>
-      <label className="check">
-        <input
-          type="checkbox"
-          checked={listAt(recipe, at('white')).length > 0}
-          onChange={({ target: { checked } }) =>
-            follow((yaml) =>
-              checked ? setValue(yaml, at('white'), firstPatch) : removeValue(yaml, at('white')),
-            )
-          }
-        />
-        {text.white}
-      </label>
+      <Checkbox
+        label={text.white}
+        checked={listAt(recipe, at('white')).length > 0}
+        onChange={(checked) =>
+          follow((yaml) =>
+            checked ? setValue(yaml, at('white'), firstPatch) : removeValue(yaml, at('white')),
+          )
+        }
+      />
     </>
   )
 }

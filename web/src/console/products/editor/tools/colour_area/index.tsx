@@ -1,5 +1,6 @@
 // The form of a tool that measures how much of its region has a colour.
 import { Pipette } from 'lucide-react'
+import { Checkbox } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { asCircle } from '../../circle.ts'
 import { useEditing } from '../../context.ts'
@@ -39,10 +40,7 @@ function AreaSettings({ path, region, follow, picker }: ToolFormProps) {
           <Pipette size={16} />
           {text.pick}
         </button>
-        <label className="check">
-          <input type="checkbox" checked={hasRing} onChange={() => follow(toggleRing)} />
-          {text.onlyRing}
-        </label>
+        <Checkbox label={text.onlyRing} checked={hasRing} onChange={() => follow(toggleRing)} />
         <NumberSetting label={text.min} {...limit('min')} placeholder={noLimit} />
         <NumberSetting label={text.max} {...limit('max')} placeholder={noLimit} />
       </div>

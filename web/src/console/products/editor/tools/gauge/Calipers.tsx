@@ -3,7 +3,7 @@ import { useApp } from '../../../../../app/context.ts'
 import { formatReading } from '../../../../../details/values.ts'
 import { valueName } from '../../../../../i18n/index.ts'
 import { Fold } from '../../../../../ui/Fold.tsx'
-import { Field } from '../../../../ui/layout.tsx'
+import { Checkbox, Field } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
@@ -191,12 +191,7 @@ function BurrChoice({ path, follow }: ToolFormProps) {
     inspects(gauge)
       ? removeValue(yaml, limit)
       : setValue(yaml, limit, gauge.unit === 'px' ? 3 : 0.2)
-  return (
-    <label className="check">
-      <input type="checkbox" checked={inspects(gauge)} onChange={() => follow(toggle)} />
-      {burrs}
-    </label>
-  )
+  return <Checkbox label={burrs} checked={inspects(gauge)} onChange={() => follow(toggle)} />
 }
 
 function TwoPoint({ path }: { path: Path }) {

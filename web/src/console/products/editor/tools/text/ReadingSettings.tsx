@@ -1,5 +1,6 @@
 // The settings for finding and reading a line. In each, `path` leads to the tool's keys.
 import type { RegionResult } from '../../../../../wire.gen.ts'
+import { Checkbox } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { FlagSetting, NumberSetting, TextSetting } from '../../controls.tsx'
@@ -21,10 +22,7 @@ export function ReadingSettings({ path }: { path: Path }) {
   }
   return (
     <>
-      <label className="check">
-        <input type="checkbox" checked={searches} onChange={() => changeText(toggleSearch)} />
-        {text.search}
-      </label>
+      <Checkbox label={text.search} checked={searches} onChange={() => changeText(toggleSearch)} />
       {searches && (
         <div className="pair">
           {Object.entries(text.searchKeys).map(([key, label]) => (

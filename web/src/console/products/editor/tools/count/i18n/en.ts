@@ -2,7 +2,7 @@ export const en = {
   checks: {
     count: {
       title: 'Count by contrast',
-      example: 'Tablets, pins or holes on a plain background',
+      example: 'Equal parts on a plain background',
       where: 'Drag a box around the objects, with some background on every side.',
     },
     contrast: {
@@ -12,6 +12,7 @@ export const en = {
         'Drag a box around the area in which the parts lie, with nothing but their background.',
     },
   },
+  tryExamples: 'For parts that differ or touch, choose “Count by example”.',
   notFound: 'An object that is not found is not inspected. See that each part has its own outline.',
   fragments: 'Anything smaller fails as a fragment, unless it is dust.',
   pack: {

@@ -4,7 +4,7 @@ export const zh: typeof en = {
   checks: {
     count: {
       title: '按对比度计数',
-      example: '纯色背景上的药片、针脚或孔',
+      example: '纯色背景上的相同工件',
       where: '请在物体周围拖出方框，四周都留出一些背景。',
     },
     contrast: {
@@ -13,6 +13,7 @@ export const zh: typeof en = {
       where: '请在工件所在的范围周围拖出方框，框内除工件外只应有背景。',
     },
   },
+  tryExamples: '工件各不相同或相互接触时，请选择“按示例计数”。',
   notFound: '未被找到的物体不会被检查。请确认每个工件都有自己的轮廓。',
   fragments: '更小的物体会作为碎片判为不合格，灰尘除外。',
   pack: {

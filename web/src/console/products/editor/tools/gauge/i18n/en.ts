@@ -6,7 +6,7 @@ export const en = {
       title: 'A level',
       example: 'Height or angle of a liquid, or of a label’s top',
       where:
-        'Drag a box across the level, so that the level runs through its middle. Leave room for the level of a bad part.',
+        'Drag a box across the level of one part, so that the level runs through its middle. Leave room for the level of a bad part.',
     },
     edge: {
       title: 'A side edge',

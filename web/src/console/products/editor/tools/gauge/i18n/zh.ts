@@ -5,7 +5,7 @@ export const zh: typeof en = {
     level: {
       title: '液位',
       example: '液面或标签上沿的高度或角度',
-      where: '请横跨液面拖出方框，使液面穿过方框中部，并为不良品的液面留出余量。',
+      where: '请横跨一个工件的液面拖出方框，使液面穿过方框中部，并为不良品的液面留出余量。',
     },
     edge: {
       title: '侧边',
