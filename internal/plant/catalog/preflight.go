@@ -136,8 +136,15 @@ func isBlind(r *inspection.Recipe, name string, m *models.Model) bool {
 	if tool.Classifier != nil || len(tool.Classes) == 0 { // A tool without classes judges its model's output itself.
 		return false
 	}
+	labels := slices.Clone(m.Manifest.Labels)
+	for class, rule := range tool.Classes {
+		// An anomaly model has no label for an expected object. See inspection.Presence.
+		if rule.Expect != nil && m.Manifest.Task == models.TaskAnomaly {
+			labels = append(labels, class)
+		}
+	}
 	canStop := func(longestSide int) bool {
-		return slices.ContainsFunc(m.Manifest.Labels, func(label string) bool {
+		return slices.ContainsFunc(labels, func(label string) bool {
 			rule, _ := tool.Rule(label)
 			return canStopPart(rule, m, longestSide)
 		})

@@ -206,6 +206,14 @@ func TestTaughtDraftIsStaleOnceItsRecipeHasChanged(t *testing.T) {
 	}
 }
 
+func TestTaughtPresenceIsNotBlind(t *testing.T) {
+	s := newSurfaces(t, learnedCrop)
+	presence := edited(soundRecipe, "anomaly: {review_at: 0.5}", `item: {expect: 1}, "*": {ignore: true}`)
+	if got := s.outcome(s.releaseText(presence, false, firstVersion)); got != "live" {
+		t.Errorf("got %q, want it live", got)
+	}
+}
+
 func TestBlindChecks(t *testing.T) {
 	const finder = "{name: find, tool: t, box: [0, 0, 100, 100]}"
 	const each = finder + ", {name: piece, tool: u, each: {of: find, min: 0, max: 9}}"
