@@ -41,19 +41,19 @@ func scenarios() []scenario {
 		return scenario{id: idGoodput, name: name, load: load, arrivals: loadgen.Poisson, figures: figures}
 	}
 	brief := func(id, name string, load float64, arrivals arrivalsFunc, figures ...figure) scenario {
-		figures = append([]figure{inTime(0)}, figures...)
+		figures = append([]figure{inTime()}, figures...)
 		return scenario{id: id, name: name, load: load, arrivals: arrivals, figures: figures, brief: true}
 	}
-	nearLimit := poisson("load-0.8", 0.8, inTime(0), late(0.7), overhead(0.8))
+	nearLimit := poisson("load-0.8", 0.8, inTime(), late(), overhead())
 	nearLimit.mosecGoal = 0.97
-	contended := poisson("competitor", 0.6, inTime(1.5))
+	contended := poisson("competitor", 0.6, inTime())
 	contended.competitor = true
 	return []scenario{
-		poisson("load-0.5", 0.5, inTime(0), late(0.5)),
+		poisson("load-0.5", 0.5, inTime(), late()),
 		nearLimit,
 		brief(idGoodput, "periodic-0.8", 0.8, loadgen.Periodic),
 		brief(idGoodput, "load-1.25", 1.25, loadgen.Poisson),
-		poisson("load-2", 2, inTime(1.4), unanswered(0.025)),
+		poisson("load-2", 2, inTime(), unanswered(0.025)),
 		contended,
 		brief(idMixedDeadlines, "poisson-0.9", 0.9, mixedBursts(1), tightInTime()),
 		brief(idMixedDeadlines, "poisson-1.1", 1.1, mixedBursts(1), tightInTime()),
@@ -161,12 +161,12 @@ func (c scenario) rows(servers []*server, turns map[string][]turn) (rows []Row) 
 	for i, f := range c.figures {
 		name := c.name + ": " + f.name
 		ours := f.values(turns[ourColumn])
-		rows = append(rows, rowOf(c.id, name, Bar{Goal: f.ownGoal, AtMost: f.atMost}, f.unit, ours...))
+		rows = append(rows, rowOf(c.id, name, Bar{Goal: f.goal, AtMost: f.atMost}, f.unit, ours...))
 		for _, other := range servers[1:] {
 			var bar Bar
 			switch {
 			case other.name == beforeColumn:
-				bar = Bar{Guard: 1, Goal: f.goal, AtMost: f.atMost}
+				bar = Bar{Guard: 1, AtMost: f.atMost}
 			case other.name == mosecColumn && f.nodesOnly:
 				continue
 			case other.name == mosecColumn && i == 0:

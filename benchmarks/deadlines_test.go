@@ -61,7 +61,7 @@ func TestFiguresCountFromWhenAFrameWasDue(t *testing.T) {
 		{Budget: loose, Unsent: true},
 	}}
 	want := []float64{0.25, 0.75, 0.5, 0.5, 0}
-	for i, f := range []figure{inTime(0), late(0), unanswered(0), tightInTime(), worstCamera()} {
+	for i, f := range []figure{inTime(), late(), unanswered(0), tightInTime(), worstCamera()} {
 		if got := f.of(played); got != want[i] {
 			t.Errorf("%s: got %v, want %v", f.name, got, want[i])
 		}

@@ -16,10 +16,7 @@ type figure struct {
 	name, unit string
 	of         func(turn) float64
 	atMost     bool // smaller is better
-	// goal is the target relative to the baseline Git commit. For example, 0.8 means 80% of the baseline's value. Zero
-	// means no target.
-	goal      float64
-	ownGoal   float64 // ownGoal is an absolute target for the metric. Zero means no target.
+	goal float64 // goal is an absolute target for the metric. Zero means no target.
 	nodesOnly bool    // nodesOnly skips the comparison with the rival server mosec.
 }
 
@@ -44,12 +41,12 @@ func shareOf(outcomes []loadgen.Outcome, counts func(loadgen.Outcome) bool) floa
 func (t turn) inTime() float64 { return shareOf(t.outcomes, loadgen.Outcome.Good) }
 
 // inTime is the share of frames that got the model's right verdict by their deadline.
-func inTime(goal float64) figure { return figure{name: "in time", of: turn.inTime, goal: goal} }
+func inTime() figure { return figure{name: "in time", of: turn.inTime} }
 
 // late is the share of frames that did not get the right verdict by their deadline, including refused frames.
-func late(goal float64) figure {
+func late() figure {
 	of := func(t turn) float64 { return 1 - t.inTime() }
-	return figure{name: "late", of: of, atMost: true, goal: goal, nodesOnly: true}
+	return figure{name: "late", of: of, atMost: true, nodesOnly: true}
 }
 
 // unanswered is the share of frames that got no answer of any kind by their deadline. A fallback verdict, given without
@@ -58,13 +55,13 @@ func unanswered(goal float64) figure {
 	of := func(t turn) float64 {
 		return shareOf(t.outcomes, func(o loadgen.Outcome) bool { return !o.Answered || o.Latency() > o.Budget })
 	}
-	return figure{name: "no answer by the deadline", of: of, atMost: true, ownGoal: goal}
+	return figure{name: "no answer by the deadline", of: of, atMost: true, goal: goal}
 }
 
 // overhead is the CPU time that a node spends on anything but inference, in milliseconds per scheduled frame.
-func overhead(goal float64) figure {
+func overhead() figure {
 	of := func(t turn) float64 { return ms(t.overhead) / float64(max(1, len(t.outcomes))) }
-	return figure{name: "CPU outside the network", unit: "ms", of: of, atMost: true, goal: goal, nodesOnly: true}
+	return figure{name: "CPU outside the network", unit: "ms", of: of, atMost: true, nodesOnly: true}
 }
 
 // tightInTime is like inTime, but counts only the frames that have the tight deadline.

@@ -140,7 +140,7 @@ func (s *suite) measureGPUNode(ctx context.Context, w *workload, dir string, thr
 	if err := errors.Join(err, beforeErr); err != nil {
 		return err
 	}
-	shares := func(run []loadgen.Outcome) []float64 { return inTime(0).values(split(run, length, longRunParts)) }
+	shares := func(run []loadgen.Outcome) []float64 { return inTime().values(split(run, length, longRunParts)) }
 	for i, level := range gpuLevels() {
 		r := runResult{report: loadgen.NewReport(ours[i]), fallbackReasons: reasons(ours[i])}
 		what := fmt.Sprintf("%d threads, load %g", threads, level.load)

@@ -17,7 +17,6 @@ type largeNode struct {
 	threads, cameras int
 	capacity         float64 // capacity is the most that the hardware can judge, in frames per second.
 	guard            float64 // guard is the fraction of the capacity that the node must reach.
-	gain             float64 // gain is the goal for the ratio to release 0.4.0 or an earlier commit.
 }
 
 // oneCamera measures whether a single stream gets enough credits to keep many workers busy.
@@ -29,7 +28,6 @@ func oneCamera() largeNode {
 		cameras:   1,
 		capacity:  320,
 		guard:     0.75,
-		gain:      3,
 	}
 }
 
@@ -43,7 +41,6 @@ func gpuPrefill() largeNode {
 		cameras:   4,
 		capacity:  100,
 		guard:     0.8,
-		gain:      1.6,
 	}
 }
 
@@ -65,7 +62,7 @@ func (c largeNode) run(ctx context.Context, s *suite) error {
 	if err != nil {
 		return fmt.Errorf("the earlier commit: %w", err)
 	}
-	s.add(ratioRow(s.id, c.what+", over before", Bar{Guard: 1 - tolerance, Goal: c.gain}, ours, before, shareFloor))
+	s.add(ratioRow(s.id, c.what+", over before", Bar{Guard: 1 - tolerance}, ours, before, shareFloor))
 	return nil
 }
 

@@ -58,20 +58,11 @@ func (c nodeConfig) settings() []string {
 
 // startNodeProcess starts an assayd and waits until it is ready.
 func startNodeProcess(ctx context.Context, c nodeConfig) (*nodeProcess, error) {
-	// Assign fixed ports, because the node may be an older build that cannot report which ports it has picked.
-	ports, err := childnode.FixedPorts()
+	child, err := childnode.Spawn(childnode.Config{Program: c.program, Settings: c.settings(), Env: c.env})
 	if err != nil {
 		return nil, err
 	}
-	n := &nodeProcess{config: c, profiled: map[string]int{}}
-	n.Node, err = childnode.Spawn(childnode.Config{
-		Program:  c.program,
-		Settings: append(ports, c.settings()...),
-		Env:      c.env,
-	})
-	if err != nil {
-		return nil, err
-	}
+	n := &nodeProcess{Node: child, config: c, profiled: map[string]int{}}
 	if err := n.awaitReady(ctx); err != nil {
 		n.Stop()
 		return nil, fmt.Errorf("%w; the end of its log:\n%s", err, n.logTail())

@@ -24,7 +24,7 @@ const (
 // lastingOverload runs each node at twice its capacity for a long time. In a short burst, a node could look faster than
 // it is by putting off work. The nodes run in the order A, B, B, A, so that a change of the host's speed affects both.
 func lastingOverload(ctx context.Context, s *suite) error {
-	c := scenario{id: idOverload, name: "load-2", load: 2, figures: []figure{inTime(0), unanswered(0)}}
+	c := scenario{id: idOverload, name: "load-2", load: 2, figures: []figure{inTime(), unanswered(0)}}
 	a, err := s.openArena(ctx)
 	if err != nil {
 		return err

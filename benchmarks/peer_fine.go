@@ -87,6 +87,7 @@ func (w *peerWorkload) forBefore(ctx context.Context) (*peerWorkload, error) {
 	}
 	c := w.config
 	c.Program = c.Before
+	c.CLI = filepath.Join(filepath.Dir(c.Before), "assay")
 	c.Dir = filepath.Join(w.dir, beforeColumn)
 	return newPeerWorkload(ctx, c, w.peerCase)
 }

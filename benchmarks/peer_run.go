@@ -93,9 +93,6 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 			KeepingBar:  row.keepingBar,
 			OverheadBar: row.overheadBar,
 		}
-		if !strings.Contains(c.BeforeCommit, overheadBaseline) {
-			result.OverheadBar = 0
-		}
 		err := compare(ctx, c, row, &result)
 		result.judge(err)
 		results.add(result)
@@ -112,8 +109,6 @@ const (
 	// is the frame rate, as a fraction of the node's measured throughput.
 	peerBudget = 50 * time.Millisecond
 	peerLoad   = 0.9
-	// overheadBaseline is release 0.3.0. A peerCase.overheadBar is a gain over that commit, and applies to no other.
-	overheadBaseline = "2d588ff4"
 	// warmUp is how long a server runs before it is measured.
 	warmUp = 2 * time.Second
 )

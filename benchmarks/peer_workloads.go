@@ -36,7 +36,8 @@ type peerCase struct {
 	small   bool // small selects frames of 640 x 640 pixels instead of 5 megapixels.
 	// sharedMemory sends frames to the Assay node through shared memory. Frames for mosec always use TCP.
 	sharedMemory bool
-	// taughtByEach makes the earlier build teach its own model, so that the comparison includes changes to the graph.
+	// taughtByEach makes the earlier build teach its own model, because that build may not read our manifest.
+	// The comparison thus includes changes to the graph.
 	taughtByEach bool
 	badParts     int // badParts is the number of defective parts from which prepareFine teaches.
 	// locates is true if the recipe cuts out the part. mosec cannot do that, so it does not take part.
@@ -87,7 +88,7 @@ func peerCases() []peerCase {
 			format:       inspection.FormatRaw,
 			taughtByEach: true,
 			locates:      true,
-			overheadBar:  0.7,
+			overheadBar:  1 + tolerance,
 		},
 		{
 			name:    "yolox-jpeg",

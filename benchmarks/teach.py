@@ -38,6 +38,7 @@ PRODUCT = "capsule"
 # The editor's work has starved if it has not finished beside a line within this many seconds.
 LONGEST_LINE = 180
 MIN_FRAMES = 50  # In a shorter line, a single late frame would break the guard.
+NO_SLOWER = 0.9  # The guard on a speedup allows for noise, because each job runs only once.
 COUNT_RECIPE = """name: wheel
 budget: 60s
 image: {size: [2448, 2048]}
@@ -88,7 +89,6 @@ class Node(ChildNode):
 
     def __init__(self, bench, program, product=None, settings=()):
         self.bench = bench
-        self.is_before = program != bench.programs[0]
         self.cli = program.with_name("assay") if program.with_name("assay").exists() else bench.cli
         home = bench.new_home()
         if product:
@@ -117,11 +117,8 @@ class Node(ChildNode):
         return self.call(path, body + f"--{boundary}--\r\n".encode(), f"multipart/form-data; boundary={boundary}")
 
     def create(self, name, images):
-        """Teaches and releases a new product. Version 0.3.0 has no `assay teach`, and took a form instead."""
-        if self.is_before:
-            self.post_form("products", images, name=name, by="bench", accept_warnings="true", **self.bench.options)
-        else:
-            self.assay("teach", f"--name={name}", "--release", *self.bench.flags, *images)
+        """Teaches and releases a new product."""
+        self.assay("teach", f"--name={name}", "--release", *self.bench.flags, *images)
 
     def propose(self, image):
         request = json.dumps({"edited": {"yaml": COUNT_RECIPE}, "propose": True})
@@ -171,11 +168,7 @@ class Bench:
         self.cli = args.assay.resolve()
         self.programs = [pathlib.Path(program).resolve() for program in (args.assayd, args.before) if program]
         self.few, self.many, self.more, self.proposals = (6, 6, 4, 1) if args.quick else (20, 150, 10, 10)
-        self.options = {
-            "cycle_time": "60s",
-            **({"grade": "standard", "size": 128} if args.quick else {"grade": "fine"}),
-        }
-        self.flags = [f"--{key.replace('_', '-')}={value}" for key, value in self.options.items()]
+        self.flags = ["--cycle-time=60s", *(["--grade=standard", "--size=128"] if args.quick else ["--grade=fine"])]
         self.good = self.photos("capsule/train/good", self.many + self.more)
         self.frames = self.photos("capsule/test/good", 20)
         self.first_product = functools.cache(self.teach_first)
@@ -212,10 +205,7 @@ class Bench:
     def teach(self, program, home, images):
         """Writes the next version of the product into home/models, and its recipe into home/recipes."""
         arguments = [f"--name={PRODUCT}", *self.flags, *images]
-        if program == self.programs[0]:
-            teach_files(program.parent, home, PRODUCT, arguments, self.new_home() / "models")
-        else:  # Version 0.3.0 taught without a node.
-            run(program, "teach", f"--models={home}/models", f"--recipes={home}/recipes", *arguments)
+        teach_files(program.parent, home, PRODUCT, arguments, self.new_home() / "models")
 
     def teach_first(self, program):
         home = self.new_home()
@@ -229,7 +219,7 @@ def first(bench):
         with Node(bench, program) as node:
             node.wait_until(node.is_idle)
             costs.append(node.add_version(functools.partial(node.create, PRODUCT, bench.good[: bench.few]))[0])
-    yield from cost_rows(f"a first teaching from {bench.few} images", costs, 1.5, 2)
+    yield from cost_rows(f"a first teaching from {bench.few} images", costs, NO_SLOWER, NO_SLOWER)
 
 
 def again(bench):
@@ -239,14 +229,14 @@ def again(bench):
             node.create(PRODUCT, bench.good[: bench.many])
             node.settle()
             costs.append(node.add_version(functools.partial(teach_again, node, bench.copies(bench.good[bench.many :]))))
-    yield from cost_rows(f"teaching again with {bench.many} + {bench.more} images", [cost for cost, _ in costs], 3, 4)
+    name = f"teaching again with {bench.many} + {bench.more} images"
+    yield from cost_rows(name, [cost for cost, _ in costs], NO_SLOWER, NO_SLOWER)
     yield from cost_rows("the same, until the node answers", [cost for _, cost in costs])
 
 
 def teach_again(node, images):
     node.assay("testsets", "add", PRODUCT, images, "--use=teaching")
-    answer = node.call(f"collections/{PRODUCT}/teach", b'{"by": "bench"}')
-    taught = answer["taught"]["crops"] if node.is_before else answer["images"]
+    taught = node.call(f"collections/{PRODUCT}/teach", b'{"by": "bench"}')["images"]
     if len(taught) <= node.bench.many:
         raise RuntimeError(f"only {len(taught)} images were taught")
 
@@ -265,7 +255,7 @@ def load(bench):
             if node.judging_version(bench.frames[1]) != "2":
                 raise RuntimeError("the first version still judges the frames")
             costs.append((cost(), pushed))
-    yield from cost_rows("loading a second version, until it judges", [cost for cost, _ in costs], 3)
+    yield from cost_rows("loading a second version, until it judges", [cost for cost, _ in costs], NO_SLOWER)
     yield Row("of that, the upload: CPU s", [pushed.cpu for _, pushed in costs])
 
 
@@ -279,7 +269,7 @@ def propose(bench):
             for wheel in wheels:
                 node.propose(wheel)
             costs.append(Cost(*(seconds / len(wheels) for seconds in cost())))
-    yield from cost_rows("a proposed count on 5 MP", costs, 8)
+    yield from cost_rows("a proposed count on 5 MP", costs, NO_SLOWER)
 
 
 def beside_editor(bench, node, rate, budget_ms):
@@ -345,7 +335,7 @@ def main():
     parser.add_argument(
         "--assay", type=pathlib.Path, default=ROOT / "bin/assay", help="unless one is beside the assayd"
     )
-    parser.add_argument("--before", help="the assayd of version 0.3.0")
+    parser.add_argument("--before", help="an earlier assayd, with its assay beside it")
     parser.add_argument("--backbone", default=ROOT / "bin/dinov2-small.onnx")
     parser.add_argument("--data", type=pathlib.Path, default=os.environ.get("INSPECTION_DATA", "../shared/data"))
     parser.add_argument("--cases", nargs="*", choices=CASES, help="default: all")

@@ -7,8 +7,8 @@
 # shellcheck disable=SC2034 # the scripts that source this file read its variables
 . scripts/env.sh
 
-# Release 0.3.0. Move this forward after a gain, so that the guards keep the gain.
-baseline=2d588ff4
+# Release 0.5.0. Move this forward after a gain, so that the guards keep the gain.
+baseline=f8e4c8221
 mosec=0.9.8
 
 # build_node FILE [TAG] builds the assayd of the current directory.
@@ -28,14 +28,12 @@ elif [ -f "$before" ]; then
   before_commit=$("$before" --version)
 elif before_commit=$(git rev-parse --quiet --verify --short=8 "$before^{commit}"); then
   before=$PWD/build/bench/$before_commit/assayd
-  before_failpoints=$before-failpoints-v2 # v2 has the slow copy that the benchmark gpu-prefill needs.
+  before_failpoints=$before-failpoints
   [[ -f $before_failpoints && -f ${before%d} ]] || (
     echo "bench: building commit $before_commit to compare with (once)" >&2
     sources=$(mktemp -d)
     trap 'rm -rf "$sources"' EXIT
     git archive "$before_commit" | tar -x -C "$sources"
-    gpu=internal/node/failpoint_gpu.go
-    grep -q perCopy "$sources/$gpu" || cp "$gpu" "$sources/$gpu"
     cd "$sources" || exit
     build_node "$before"
     go build -ldflags -w -o "${before%d}" ./cmd/assay

@@ -8,8 +8,7 @@
 #   INSPECTION_DATA=DIR            has teach/capsule and teach/fryum; default: ../shared/data
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-# The guards are gains over release 0.3.0, so this commit stays when the baseline of the other benchmarks moves.
-export BENCH_BEFORE=${BENCH_BEFORE:-2d588ff4} BENCH_MOSEC=none
+export BENCH_MOSEC=none
 . scripts/bench-common.sh
 
 go build -ldflags -w -o build/bench/ ./cmd/assay

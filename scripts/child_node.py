@@ -43,16 +43,12 @@ class ChildNode:
 
     settings are key=value pairs, as for --set, and log is the path of the file to which the node's output is added.
     After a start, grpc and http are the addresses that the node has bound.
-
-    Set older for a program of version 0.1.0 or earlier. Such a program does not write addresses.json, so the launcher
-    chooses its ports.
     """
 
-    def __init__(self, program, data, log, settings, older=False):
+    def __init__(self, program, data, log, settings):
         self.log = pathlib.Path(log)
         self.address_file = pathlib.Path(data) / "addresses.json"
-        self.older = older
-        self.grpc, self.http = (free_address() if older else "127.0.0.1:0" for _ in range(2))
+        self.grpc = self.http = "127.0.0.1:0"
         settings = [f"node.data_dir={data}", f"listen.grpc={self.grpc}", f"listen.http={self.http}", *settings]
         self.command = [pathlib.Path(program), *(f"--set={setting}" for setting in settings)]
         self.process = None
@@ -74,11 +70,8 @@ class ChildNode:
     def listens(self):
         """Reports whether the launched node listens, and if so updates grpc and http."""
         with contextlib.suppress(OSError):
-            if self.older:
-                socket.create_connection(self.http.split(":")).close()
-            else:
-                bound = json.loads(self.address_file.read_text())
-                self.grpc, self.http = bound["grpc"], bound["http"]
+            bound = json.loads(self.address_file.read_text())
+            self.grpc, self.http = bound["grpc"], bound["http"]
             return True
         return False
 

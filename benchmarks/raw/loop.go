@@ -1,10 +1,10 @@
 package raw
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"runtime"
 	"slices"
 	"sync"
@@ -190,30 +190,7 @@ func (m *Model) measure(ctx context.Context, s Setting, samples [][]byte, length
 // HighestThroughput returns the setting that processed the most frames per second.
 func HighestThroughput(all []Figures) Setting {
 	return slices.MaxFunc(all, func(a, b Figures) int {
-		return compare(a.Rate, b.Rate)
+		return cmp.Compare(a.Rate, b.Rate)
 	}).Setting
 }
 
-// LowestLatency returns the fastest of the settings that have one caller and a batch size of 1.
-func LowestLatency(all []Figures) Setting {
-	return slices.MinFunc(all, func(a, b Figures) int {
-		return compare(latency(a), latency(b))
-	}).Setting
-}
-
-func latency(f Figures) float64 {
-	if f.Setting.Callers != 1 || f.Setting.Batch != 1 {
-		return math.Inf(1)
-	}
-	return float64(f.P50)
-}
-
-func compare(a, b float64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
