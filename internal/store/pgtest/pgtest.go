@@ -35,20 +35,6 @@ func Database(t testing.TB) postgres.Config {
 	if err := createTemplate(); err != nil {
 		t.Fatal(err)
 	}
-	return copyOf(t, migratedTemplate, newIdentity)
-}
-
-// EmptyDatabase is like Database, but creates no tables. It is for testing migrations.
-func EmptyDatabase(t testing.TB) postgres.Config {
-	t.Helper()
-	needPostgreSQL(t)
-	return copyOf(t, "template0", "")
-}
-
-// copyOf creates a database from a template on the shared test server, and runs the SQL in `prepare` on the new
-// database.
-func copyOf(t testing.TB, template, prepare string) postgres.Config {
-	t.Helper()
 	s, err := shared()
 	if err != nil {
 		t.Fatal(err)
@@ -59,9 +45,9 @@ func copyOf(t testing.TB, template, prepare string) postgres.Config {
 		}
 	}
 	name := fmt.Sprint("test", databases.Add(1))
-	run("postgres", "CREATE DATABASE "+name+" TEMPLATE "+template)
+	run("postgres", "CREATE DATABASE "+name+" TEMPLATE "+migratedTemplate)
 	t.Cleanup(func() { run("postgres", "DROP DATABASE "+name+" WITH (FORCE)") })
-	run(name, prepare)
+	run(name, newIdentity)
 	return configOf(s, name)
 }
 
