@@ -35,7 +35,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "assay",
 		Short: "Send images to an Assay node, query its results and administer it",
-		Long: usage.OpenThePage +
+		Long: usage.Introduction +
 			"assay is the client: it sends images to a running node, queries its results and administers it.\n" +
 			"The node itself is the program assayd, which has these commands (see 'assayd --help'):\n\n" +
 			"  Models    golden\n" +

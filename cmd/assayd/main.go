@@ -62,7 +62,7 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "assayd",
 		Short: "Run an Assay node",
-		Long: usage.OpenThePage +
+		Long: usage.Introduction +
 			"Run an Assay node. Without --config, it uses the default settings and the built-in models. On\n" +
 			"SIGTERM, SIGINT or SIGHUP, the node first judges, records and answers the frames that it has\n" +
 			"accepted. Its cameras then fail over to other nodes.\n\n" +

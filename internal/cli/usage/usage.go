@@ -50,8 +50,10 @@ func Explain(cmd *cobra.Command, err error) string {
 	return fmt.Sprintf("%s: %v\nSee '%s --help'.", cmd.Root().Name(), err, cmd.CommandPath())
 }
 
-// OpenThePage is the first paragraph of each program's help. It directs the user to the web console.
-const OpenThePage = "Start 'assayd', and open http://127.0.0.1:7071/ in a browser. Most jobs can be done " +
+// Introduction begins each program's help. It says what Assay is, and directs the user to the web console.
+const Introduction = "Assay is a service for visual inspection, which judges each part on a production line " +
+	"from camera images.\n\n" +
+	"Start 'assayd', and open http://127.0.0.1:7071/ in a browser. Most jobs can be done " +
 	"on that page.\n" +
 	"If the node requires a login, as it does when installed from a package, open https://HOST:7071/.\n\n"
 
