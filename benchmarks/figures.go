@@ -15,9 +15,9 @@ const shareFloor = 0.002
 type figure struct {
 	name, unit string
 	of         func(turn) float64
-	atMost     bool // smaller is better
-	goal float64 // goal is an absolute target for the metric. Zero means no target.
-	nodesOnly bool    // nodesOnly skips the comparison with the rival server mosec.
+	atMost     bool    // smaller is better
+	goal       float64 // goal is an absolute target for the metric. Zero means no target.
+	nodesOnly  bool    // nodesOnly skips the comparison with the rival server mosec.
 }
 
 func (f figure) values(turns []turn) (values []float64) {

@@ -59,12 +59,9 @@ type SortAnswer struct {
 // UnsureReason says why a classifier's answer is unsure. The values are part of the API: never rename one.
 type UnsureReason string
 
-// A taught model can give further reasons, which models.UnsureReasons lists.
-const (
-	UnsureClose      UnsureReason = "close"      // two classes have similar scores
-	UnsureUnfamiliar UnsureReason = "unfamiliar" // the image shows something that no example of the class shows
-	UnsureUnlisted   UnsureReason = "unlisted"   // the model's answer is a class that the recipe does not list
-)
+// UnsureUnlisted means that the model's answer is a class that the recipe does not list. The other reasons come from
+// the model, and models.UnsureReasons lists them.
+const UnsureUnlisted UnsureReason = "unlisted"
 
 // ClassEvidence helps an operator to give a class to a region that a classifier has flagged.
 type ClassEvidence struct {

@@ -108,9 +108,6 @@ func (r *Recipe) ConstantsOf(view string, o Optics) map[string]Constants {
 		}
 		if user, ok := r.Tools[g.Tool].Checker.(ConstantUser); ok {
 			c := user.Constants(r, view, o)
-			if !r.Tools[g.Tool].Outdated.IsZero() { // No known part could confirm such a tool.
-				c.Values = ""
-			}
 			if c.Values != "" || c.Geometric {
 				all[g.Tool] = c
 			}

@@ -27,7 +27,7 @@ type Tool struct {
 	// Faults contains the plant's names for the faults that the tool finds. It may be nil.
 	Faults map[Fault]FaultName
 	// Outdated is set if the tool was made for a method that this version no longer has, and says what a person must
-	// do. Checker then has converted settings that nobody has approved, so no frame of the recipe passes. See ADR 0174.
+	// do. No frame of the recipe passes until then. See ADR 0205.
 	Outdated Problem
 
 	Model ModelSelector // the model that runs on each crop, if any
@@ -68,15 +68,20 @@ func (t Tool) judge(g Region, o Observation, stated Identity) ToolResult {
 		return t.Classifier.judge(g, o.Sorted)
 	}
 	o.Stated = stated
-	result := t.Checker.Judge(o)
-	if t.Outdated.IsZero() {
-		return result
-	}
-	// Keep only the values without limits, such as the reading that a person needs for a master.
-	refused := Refused(t.Outdated)
-	refused.Values = slices.DeleteFunc(result.Values, func(v Value) bool { return v.Min != nil || v.Max != nil })
-	return refused
+	return t.Checker.Judge(o)
 }
+
+// OutdatedTool returns a tool that refuses every region for the given reason. It stands in for settings that this
+// version cannot read, so that their recipe can still be listed, exported and edited.
+func OutdatedTool(why Problem) Tool { return Tool{Checker: outdatedChecker{why}, Outdated: why} }
+
+type outdatedChecker struct{ why Problem }
+
+func (outdatedChecker) Load(NetworkRuntime) error { return nil }
+
+func (outdatedChecker) Run(Crop) (output any, err error) { return struct{}{}, nil }
+
+func (c outdatedChecker) Judge(Observation) ToolResult { return Refused(c.why) }
 
 // Outdated returns the Tool.Outdated of the first tool that has one, or the zero Problem.
 func (r *Recipe) Outdated() (p Problem) {

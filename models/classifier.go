@@ -13,7 +13,7 @@ const UnsureAt = 0.5
 const MinLead = 0.25
 
 // UnsureReasons names the tests that can make a taught classifier unsure (ADR 0178). Their scores follow the score of
-// the label "unsure", which is their maximum. A classifier that Assay 0.4.0 has taught has no such scores.
+// the label "unsure", which is their maximum.
 var UnsureReasons = []string{"close", "missing", "unfamiliar", "colour", "exposure"}
 
 // UnsureLabels returns the labels that follow a taught classifier's classes: "unsure", "unsure:close", and so on.

@@ -21,6 +21,8 @@ const maxManifest = 1 << 20
 // rejects this word unless it is in quotes.
 const Placeholder = "UNKNOWN"
 
+var errUnknownField = errors.New("unknown field")
+
 // ParseManifest parses and validates a model.yaml, and applies the defaults. The file name is used only in error
 // messages. The error wraps inspection.ErrInvalid, and lists each problem with its file, line, field and remedy.
 func ParseManifest(file string, data []byte) (Manifest, error) {
@@ -28,6 +30,9 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	d := manifestParser{file: file, lines: map[string]int{}}
 	if root := d.parse(data); root != nil {
 		d.read(root, reflect.ValueOf(&m).Elem(), "")
+	}
+	if m.IsOutdated() { // The model never runs, so keys that have since been removed do no harm.
+		d.errs = slices.DeleteFunc(d.errs, func(err error) bool { return errors.Is(err, errUnknownField) })
 	}
 	if len(d.errs) == 0 {
 		d.validate(&m)
@@ -62,7 +67,7 @@ func (d *manifestParser) errorAt(line int, field, format string, args ...any) {
 	if field != "" {
 		field += ": "
 	}
-	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s%s", d.file, line, field, fmt.Sprintf(format, args...)))
+	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s%w", d.file, line, field, fmt.Errorf(format, args...)))
 }
 
 func (d *manifestParser) isSet(field string) bool {
@@ -76,7 +81,6 @@ func (d *manifestParser) parse(data []byte) *yaml.Node {
 		d.errorf("", "%d bytes, more than the %d that a manifest may have: is it a manifest?", len(data), maxManifest)
 		return nil
 	}
-	data = commentedKey.ReplaceAll(data, []byte("$1$2"))
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, more yaml.Node
 	switch err := dec.Decode(&doc); {
@@ -156,8 +160,8 @@ func (d *manifestParser) readStruct(n *yaml.Node, v reflect.Value, field string)
 		}
 		i, ok := fields[key]
 		if !ok {
-			d.errorAt(value.Line, joinField(field, key), "unknown field: remove it, or use one of %s",
-				strings.Join(names, ", "))
+			d.errorAt(value.Line, joinField(field, key), "%w: remove it, or use one of %s",
+				errUnknownField, strings.Join(names, ", "))
 			return
 		}
 		d.read(value, v.Field(i), joinField(field, key))

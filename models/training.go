@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -21,12 +20,8 @@ const MaxTrainingImages = 1500
 // proportion to that number.
 const maxTurns = 64
 
-// commentedKey matches the keys held_out and held_out_score as Assay 0.4.0 wrote them, which is as YAML comments.
-// ParseManifest turns these comments back into keys.
-var commentedKey = regexp.MustCompile(`(?m)^( +)#\+ (held_out: \{|held_out_score: )`)
-
 // ColourUse says whether a taught model compares the colours of patches. It is empty for a model that was taught from
-// grey images or by Assay 0.3.0 or earlier, which does not compare them.
+// grey images.
 type ColourUse string
 
 // ColourCompared is the default for a new model. ColourIgnored records that the user has chosen "Ignore colour".
@@ -55,7 +50,7 @@ type Training struct {
 	// Values: `compared`, `ignored`. Default: not compared.
 	Colour ColourUse `yaml:"colour,omitempty"`
 	// What the model saw around the part. A draft whose recipe shows the model another background cannot be
-	// released. Values: `visible`, `masked`, `painted`. Default: that of the recipe with which the version was released.
+	// released. Values: `visible`, `masked`, `painted`. Required for a surface model that lists `images`.
 	Background Background `yaml:"background,omitempty"`
 	// The crops that the version has learned. A draft whose recipe gives the model a crop with another locating, or with
 	// a side that differs by more than 10 %, cannot be released. Default: those of the recipe with which the version was
@@ -74,10 +69,6 @@ type Training struct {
 	// accepted that when the version was taught. The gate objects to such a version. Values: ids of the collection's
 	// images.
 	MissedHeldOut []string `yaml:"missed_held_out,omitempty,flow"`
-	// Written by Assay 0.4.0 and earlier, and now ignored.
-	BaseDigest string `yaml:"base_digest,omitempty"`
-	// Written by Assay 0.4.0 and earlier, and now ignored. Values: result ids.
-	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
 	// The training images. They are part of the version and its digest. Values: at most 1500.
 	Images []TrainingImage `yaml:"images"`
 }
@@ -272,6 +263,19 @@ func (m *Model) Contents() (map[string][]byte, error) {
 		}
 	}
 	return out, nil
+}
+
+// ErrOutdated is the error for an attempt to run a model for which IsOutdated is true. It wraps inspection.ErrInvalid.
+var ErrOutdated = fmt.Errorf("%w: a version of Assay before 0.5.0 has taught the model, so it no longer runs: "+
+	"teach this model again", inspection.ErrInvalid)
+
+// IsOutdated reports whether a version of Assay before 0.5.0 has taught the model. Such a model is never run, but it is
+// still listed, exported and taught again. See ADR 0205.
+func (m Manifest) IsOutdated() bool {
+	if m.Sorts() {
+		return len(m.Labels) == len(m.ClassNumbers)+1 // It has no score for each of the UnsureReasons.
+	}
+	return m.Task == TaskAnomaly && len(m.Training.Images) > 0 && m.Training.Background == ""
 }
 
 // IsTaughtDetector reports whether the model is a detector that Assay has taught.

@@ -11495,7 +11495,7 @@ components:
           type: object
           additionalProperties:
             type: string
-          description: Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either.
+          description: Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images.
         relabelled:
           type: integer
           description: The number of images that a model has learned with another label than they have now. If it is above 0, the product should be taught again.
@@ -16801,7 +16801,7 @@ components:
         heldOut:
           allOf:
             - $ref: '#/components/schemas/HeldOutParts'
-          description: The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version 0.1.0.
+          description: The active version's cross-validation results. Absent if the version was imported.
           nullable: true
       required:
         - model

@@ -193,4 +193,3 @@ func HighestThroughput(all []Figures) Setting {
 		return cmp.Compare(a.Rate, b.Rate)
 	}).Setting
 }
-

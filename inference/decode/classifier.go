@@ -73,15 +73,8 @@ func (d *classifier) sortAnswer(scores []float64) inspection.SortAnswer {
 			answer.RunnersUp[i] = d.numbers[class]
 		}
 	}
-	switch reasons := scores[n+1:]; {
-	case answer.Clear:
-	case len(reasons) > 0:
+	if reasons := scores[n+1:]; !answer.Clear {
 		answer.Reason = inspection.UnsureReason(models.UnsureReasons[slices.Index(reasons, slices.Max(reasons))])
-	// A classifier of Assay 0.4.0 has no score for each reason, but the scores of its classes reveal one of them.
-	case n > 1 && scores[ranked[0]]-scores[ranked[1]] <= models.MinLead:
-		answer.Reason = inspection.UnsureClose
-	default:
-		answer.Reason = inspection.UnsureUnfamiliar
 	}
 	return answer
 }

@@ -15,9 +15,7 @@ func TestSortAnswerRanksTheClassesAndSaysWhyItIsUnsure(t *testing.T) {
 	}{
 		{[]float64{0, 0.9, 0.1, 0.2, 0.2, 0, 0, 0, 0}, answer{Number: 5, Clear: true, RunnersUp: [2]int{6}}},
 		{[]float64{0, 0.9, 0, 0.7, 0.2, 0.7, 0.6, 0, 0}, answer{Number: 5, Reason: "missing"}},
-		// These are the scores of a classifier that Assay 0.4.0 has taught.
-		{[]float64{0.1, 0.4, 0.5, 0.7}, answer{Number: 6, Reason: "close", RunnersUp: [2]int{5, 4}}},
-		{[]float64{0.9, 0, 0, 0.7}, answer{Number: 4, Reason: "unfamiliar"}},
+		{[]float64{0.1, 0.4, 0.5, 0.7, 0.7, 0, 0, 0, 0}, answer{Number: 6, Reason: "close", RunnersUp: [2]int{5, 4}}},
 	} {
 		if got := d.sortAnswer(c.scores); got != c.want {
 			t.Errorf("%v: got %+v, want %+v", c.scores, got, c.want)

@@ -84,8 +84,11 @@ type Map struct {
 }
 
 // New returns the decoder specified by m.Output. m must come from models.ParseManifest. The error wraps
-// inspection.ErrInvalid.
+// inspection.ErrInvalid. Every way of running a model needs a decoder, so this is where an outdated model is refused.
 func New(m models.Manifest) (Decoder, error) {
+	if m.IsOutdated() {
+		return nil, models.ErrOutdated
+	}
 	axes := m.OutputAxes()
 	if axes == nil || len(m.Inputs) == 0 {
 		return nil, fmt.Errorf("%w: output.decoder: no decoder is called %q", inspection.ErrInvalid, m.Output.Decoder)

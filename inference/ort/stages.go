@@ -45,15 +45,13 @@ func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
 		stages = append(stages, stage{bytes: part, inputs: namesOf(from), outputs: namesOf(to), passed: to})
 	}
 	addShared := func(from, to []graphs.Tensor) {
-		perRun := len(to) / len(from)
-		for i, input := range from {
-			passed := to[i*perRun:][:perRun]
-			part, isComplete := graphs.ExtractShared(g.bytes, input, passed)
+		for i := range from {
+			part, isComplete := graphs.ExtractShared(g.bytes, from[i], to[i])
 			ok = ok && isComplete
 			digest := models.FingerprintOf(part)
 			stages = append(
 				stages,
-				stage{bytes: part, inputs: []string{input.Name}, passed: passed, digest: digest},
+				stage{bytes: part, inputs: []string{from[i].Name}, passed: to[i:][:1], digest: digest},
 			)
 		}
 	}
@@ -101,7 +99,7 @@ func (t target) newNetwork(stages []stage, settings runSettings) (n network, err
 		load := func() (*onnx.DynamicAdvancedSession, error) { return t.loadStage(s, settings) }
 		if s.isShared() {
 			s.inputs = []string{graphs.SharedInput}
-			s.outputs = graphs.SharedOutputs(len(s.passed))
+			s.outputs = []string{graphs.SharedOutput}
 			key := backboneKey{s.digest, settings.threads, settings.fastInt8}
 			loaded.session, err = backbones.acquire(key, load)
 			loaded.release = func() error { return backbones.release(key) }

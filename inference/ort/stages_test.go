@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
@@ -110,7 +109,7 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 				t.Fatal("the model that compares colours does not use the shared backbone")
 			}
 			got := firstAnswer(t, sessions[1], 1)
-			// Without the first key, the graph runs whole. Without the second, it is cut as version 0.2.0 cuts it.
+			// Without the first key, the graph runs whole. Without the second, only its first stage is shared.
 			for _, key := range []string{onnx.BackboneKey, `"Second"`} {
 				other := open(t, r, taughtModel(t, wide, key))
 				if d := furthest(got, firstAnswer(t, other, 1)); !(d < 1e-5) {
@@ -132,34 +131,6 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 			}
 		})
 	}
-}
-
-// The backbone of a model from version 0.2.0 has one input, and one output for each of two layers.
-func TestBackboneWithTwoOutputsIsShared(t *testing.T) {
-	tensor := func(name string) onnx.Tensor { return onnx.Tensor{Name: name, Type: "float32", Shape: []int64{-1, 4}} }
-	node := func(op, output string, inputs ...string) onnx.Node {
-		return onnx.Node{Op: op, Inputs: inputs, Outputs: []string{output}}
-	}
-	mark := onnx.Backbone{Inputs: []onnx.Tensor{tensor("in")}, Outputs: []onnx.Tensor{tensor("early"), tensor("late")}}
-	file := must(onnx.Extend(onnx.Empty("old"), onnx.Extension{
-		Inputs:  []onnx.Tensor{tensor("x")},
-		Outputs: []onnx.Tensor{tensor("y")},
-		Nodes: []onnx.Node{
-			node("Neg", "in", "x"),
-			node("Relu", "early", "in"),
-			node("Exp", "late", "early"),
-			node("Sub", "y", "late", "early"),
-		},
-		Metadata: map[string]string{onnx.BackboneKey: mark.String()},
-	}))
-	r := newRuntime(t, Config{})
-	cpu := r.target(r.lookUp(provider.CPU))
-	g := loadedGraph{bytes: file, info: models.InfoOf(must(onnx.Read(file)))}
-	stages := cpu.stagesOf(g, []string{"x"}, []string{"y"})
-	if len(stages) != 3 || !stages[1].isShared() || len(stages[1].passed) != 2 {
-		t.Fatalf("got %d stages, want a shared one with two outputs between two others", len(stages))
-	}
-	must(0, must(cpu.newNetwork(stages, runSettings{threads: 1})).destroy())
 }
 
 func TestStructureOfATaughtGraphIgnoresOnlyItsMemoryBank(t *testing.T) {

@@ -29,9 +29,6 @@ type ToolKind struct {
 	Local []string
 	// NeedsDatum is true if the tool relies on an exact pose, which `align: silhouette` does not give.
 	NeedsDatum bool
-	// Convert rewrites settings that were made for a method which this version no longer has, and returns the Problem
-	// for inspection.Tool.Outdated. It leaves other settings alone, and returns the zero Problem. It may be nil.
-	Convert func(Keys) inspection.Problem
 }
 
 // kinds contains the registered kinds of tool, by name. It is written only during program initialisation.
@@ -78,9 +75,7 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 	if o.has("proposed") {
 		d.object(o.at("proposed"), o.name("proposed"))
 	}
-	outdated := convertTool(n)
 	t := kind.Parse(s)
-	t.Outdated = outdated
 	t.Kind = kind.Name
 	t.Origins = d.toolOrigins(o)
 	t.Faults = d.faults(o, t)
@@ -130,6 +125,12 @@ func (s Settings) Mappings(key string, keys any) (all []Settings) {
 
 // Has reports whether a key is present.
 func (s Settings) Has(key string) bool { return s.object.has(key) }
+
+// HasBelow reports whether the mapping under key has the key `nested`. Unlike Mapping, it validates nothing.
+func (s Settings) HasBelow(key, nested string) bool {
+	_, value := child(s.object.at(key), nested)
+	return value != nil
+}
 
 // IsText reports whether a key is present and holds text. It is for a key that takes either a word or a number.
 func (s Settings) IsText(key string) bool {

@@ -40,6 +40,9 @@ func (d *recipeParser) plcValue(o object) inspection.ValueRef {
 		regions = []inspection.Region{{Name: inspection.WholeImage}}
 	}
 	for _, g := range regions {
+		if g.Name == ref.Region && !d.recipe.Tools[g.Tool].Outdated.IsZero() { // Its values are unknown.
+			return ref
+		}
 		names := d.recipe.NumberNames(g)
 		if names == nil {
 			continue

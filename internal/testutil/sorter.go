@@ -10,7 +10,8 @@ import (
 const sorterManifest = `task: classify
 inputs: [{name: image, layout: NHWC, type: uint8, width: 64, height: 64, color: gray, resize: stretch}]
 output: {decoder: classifier, tensors: {scores: scores}, activation: none}
-labels: [dark, medium, bright, unsure]
+labels: [dark, medium, bright,
+  unsure, "unsure:close", "unsure:missing", "unsure:unfamiliar", "unsure:colour", "unsure:exposure"]
 class_numbers: [1, 2, 3]
 `
 
@@ -25,8 +26,8 @@ func WriteSorter(t testing.TB, models string, levels [3]float32) {
 	mean := g.Op("Flatten", nil, g.Op("ReduceMean", onnxtest.Attributes{"axes": []int{1, 2, 3}}, pixels))
 	distances := g.Op("Abs", nil, g.Op("Sub", nil, mean, g.Floats(levels[:]...)))
 	scores := g.Op("Sub", nil, g.Floats(1), g.Op("Div", nil, distances, g.Floats(greyLevels)))
-	unsure := g.Op("Mul", nil, mean, g.Floats(0))
-	g.Output("scores", g.Op("Concat", onnxtest.Attributes{"axis": 1}, scores, unsure), -1, 4)
+	unsure := g.Op("Mul", nil, mean, g.Floats(0, 0, 0, 0, 0, 0))
+	g.Output("scores", g.Op("Concat", onnxtest.Attributes{"axis": 1}, scores, unsure), -1, 9)
 	dir := filepath.Join(models, "sorter", "1")
 	WriteFile(t, filepath.Join(dir, "model.onnx"), g.File(t))
 	WriteFile(t, filepath.Join(dir, "model.yaml"), sorterManifest)

@@ -16,7 +16,7 @@ const BackboneKey = "assay.backbone"
 // stored as ONNX metadata, which other programs ignore. See ADR 0100.
 type Backbone struct {
 	// Inputs and Outputs are the backbone's input and output tensors. They are float32, and have fixed sizes except for
-	// the batch axis. Each input starts one run of the backbone, and the runs divide the outputs evenly, in order.
+	// the batch axis. A model may run the backbone several times, and the run from Inputs[i] then gives Outputs[i].
 	Inputs  []Tensor `json:"Inputs"`
 	Outputs []Tensor `json:"Outputs"`
 	// Weights is the number of initialisers (weight tensors) that belong to the backbone. They come first in the file,
@@ -55,17 +55,13 @@ func (m *Model) Backbone() (b Backbone, ok bool) {
 		}
 		return t.Type != "float32" || len(t.Shape) < 2 || values < 1 || values > maxValues || m.nodes[t.Name] == nil
 	}
-	isComplete := err == nil && dividesIntoRuns(b.Inputs, b.Outputs)
+	isComplete := err == nil && len(b.Inputs) > 0 && len(b.Outputs) == len(b.Inputs)
 	tensors := slices.Concat(b.Inputs, b.Outputs, b.Bypass)
 	if s := b.Second; s != nil {
-		isComplete = isComplete && dividesIntoRuns(s.Inputs, s.Outputs)
+		isComplete = isComplete && len(s.Inputs) > 0 && len(s.Outputs) == len(s.Inputs)
 		tensors = slices.Concat(tensors, s.Inputs, s.Outputs, s.Bypass)
 	}
 	return b, isComplete && !slices.ContainsFunc(tensors, isInvalid)
-}
-
-func dividesIntoRuns(inputs, outputs []Tensor) bool {
-	return len(inputs) > 0 && len(outputs) > 0 && len(outputs)%len(inputs) == 0
 }
 
 // BackboneWeights returns the byte range in file of the weights that other models may share. The range is empty if the
@@ -113,27 +109,20 @@ func Extract(file []byte, inputs, outputs []Tensor) (part []byte, ok bool) {
 	return extract(file, inputs, outputs, nil)
 }
 
-// SharedInput names the input of a subgraph from ExtractShared.
-const SharedInput = "assay/shared/input"
-
-// SharedOutputs returns the names of the outputs of a subgraph from ExtractShared, given their number.
-func SharedOutputs(count int) (names []string) {
-	for i := range count {
-		names = append(names, "assay/shared/output"+strconv.Itoa(i))
-	}
-	return names
-}
+// SharedInput and SharedOutput name the ends of a subgraph from ExtractShared.
+const (
+	SharedInput  = "assay/shared/input"
+	SharedOutput = "assay/shared/output"
+)
 
 // ExtractShared is like Extract for one run of a backbone. The subgraph accepts tensors of any size, and numbers the
 // tensors that it computes. It thus has identical bytes in all files, and for all runs within one file.
-func ExtractShared(file []byte, input Tensor, outputs []Tensor) (part []byte, ok bool) {
-	ends := append([]Tensor{input}, outputs...)
-	names := renaming{}
-	for i, name := range append([]string{SharedInput}, SharedOutputs(len(outputs))...) {
-		names[ends[i].Name] = name
-		ends[i].Shape = slices.Repeat([]int64{-1}, len(ends[i].Shape))
+func ExtractShared(file []byte, input, output Tensor) (part []byte, ok bool) {
+	for _, t := range []*Tensor{&input, &output} {
+		t.Shape = slices.Repeat([]int64{-1}, len(t.Shape))
 	}
-	return extract(file, ends[:1], ends[1:], names)
+	names := renaming{input.Name: SharedInput, output.Name: SharedOutput}
+	return extract(file, []Tensor{input}, []Tensor{output}, names)
 }
 
 // renaming maps the names of tensors to new names. A nil renaming changes nothing.

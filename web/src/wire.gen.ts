@@ -4870,7 +4870,7 @@ export interface components {
             picture: string;
             /** @description The tools whose models can be taught again. The name is empty for a recipe without tools. */
             taughtTools: string[];
-            /** @description Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either. */
+            /** @description Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was taught from grey images. */
             colours: {
                 [key: string]: string;
             };
@@ -7727,7 +7727,7 @@ export interface components {
             images: number;
             /** @description The error rates in production, for each recipe. They are set only for the product named in the request's rates_of. */
             lineRates: components["schemas"]["LineRates"][];
-            /** @description The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version 0.1.0. */
+            /** @description The active version's cross-validation results. Absent if the version was imported. */
             heldOut: components["schemas"]["HeldOutParts"] | null;
         };
         /** @description A PLC's choice of recipe and lot. */

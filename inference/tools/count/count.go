@@ -91,7 +91,7 @@ type countKeys struct {
 	// follow the light by up to 25 %.
 	Tones []toneKeys `yaml:"tones"`
 	// The limits of an object's length divided by its width, from its second moments. A disc has 1. An object of
-	// another shape is the defect `unknown_object`. Values: `[low, high]`, or `any`. Default: `any`, with a warning.
+	// another shape is the defect `unknown_object`. Values: `[low, high]`, or `any`. Default: `any`.
 	AspectRatio any `yaml:"aspect_ratio"`
 	// The limits of the share that an object fills of the circle around it. A disc has 1, and a square about 0.73.
 	// Values: `[low, high]`, or `any`. Default: `any`.
@@ -101,7 +101,7 @@ type countKeys struct {
 	HoleShare any `yaml:"hole_share"`
 	// The mean colour of a good object, whose brightness does not matter. An object of another colour is the defect
 	// `unknown_object`. A grey frame is UNDETERMINED, unless the three values are equal. Values: `[red, green, blue]`
-	// from 0 to 255, or `any`. Default: `any`, with a warning.
+	// from 0 to 255, or `any`. Default: `any`.
 	Colour any `yaml:"colour"`
 	// The largest difference from `colour` that passes. Values: CIEDE2000, 1 to 50. Default: 8.
 	MaxDeltaE float64 `yaml:"max_delta_e"`

@@ -16,7 +16,6 @@ func init() {
 		Parse:      parse,
 		Local:      []string{"masters"},
 		NeedsDatum: true,
-		Convert:    convert,
 	})
 }
 
@@ -35,8 +34,7 @@ type gaugeKeys struct {
 	// right angle to the scan and grows clockwise. Values: `width`, `largest_width`, `smallest_width`, `diameter`,
 	// `centre_x`, `centre_y`, `distance`, `angle`, `position`, `edge_angle`. Required.
 	Measure string `yaml:"measure"`
-	// How the calipers search for each edge. Write `{}` for the defaults. A gauge that has `max_deviation` but lacks
-	// this key was made for the edge finder of Assay 0.4, and judges nothing until it has been converted. Required.
+	// How the calipers search for each edge. Write `{}` for the defaults. Required.
 	Caliper caliperKeys `yaml:"caliper"`
 	// The unit of all lengths. Millimetres need a calibrated camera, `px_per_mm`, or masters of two different sizes.
 	// Values: `mm`, `px`. Required.
@@ -111,8 +109,7 @@ type gaugeKeys struct {
 	// is UNDETERMINED until you confirm the gauge with a known part. An image file is assumed to come from the same
 	// camera as the last master. Default: none, in which case a width can be off by more than 1 px.
 	Masters []master `yaml:"masters"`
-	// Makes every result UNDETERMINED until you add a master or confirm the gauge with a known part. Assay 0.1.0 set
-	// this key when importing a recipe. Later versions set `imported` instead.
+	// Makes every result UNDETERMINED until you add a master or confirm the gauge with a known part.
 	NeedsSetup bool `yaml:"needs_setup"`
 }
 
@@ -183,6 +180,11 @@ const (
 )
 
 func parse(tool recipe.Settings) inspection.Tool {
+	if tool.HasBelow("gauge", "max_deviation") && !tool.HasBelow("gauge", "caliper") {
+		return inspection.OutdatedTool(inspection.Problemf("GAUGE_OUTDATED",
+			"the gauge has no calipers, and the edge finder of Assay 0.4 has been removed, so no part passes: "+
+				"replace the check in the product's editor; in a new recipe, add the keys caliper and grey_outside"))
+	}
 	s := tool.Mapping("gauge", gaugeKeys{})
 	measures := []string{
 		width, largestWidth, smallestWidth, diameter, centreX, centreY, distance, angle, position, edgeAngle,

@@ -93,7 +93,6 @@ type textKeys struct {
 	LinesBelow float64 `yaml:"lines_below"`
 	// Verifies the decimal signs, plus and minus of the numbers that are written out in `expect`, so that 1.5 and 15 do
 	// not pass for each other. A point and a comma are alike. The signs within a date, lot or serial stay free.
-	// Default: false, with a warning in the status if the line has such a number.
 	VerifySigns bool `yaml:"verify_signs"`
 	// Blurs the dots of a [dot font](../how-to/print.md#dot-fonts) into strokes before the line is read.
 	// Default: false.

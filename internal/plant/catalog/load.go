@@ -65,9 +65,6 @@ func (c *Catalog) register(ctx context.Context) {
 			} else if !c.takeOver(ctx, n, old) {
 				c.replace(rev.Name, &recipeEntry{candidate: n, err: errLoading})
 			}
-			if !n.recipe.Outdated().IsZero() {
-				c.wg.Go(func() { c.prepareConversion(ctx, n) })
-			}
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 const (
 	cropRemedy = "teach the model again with this recipe, or go back to the recipe that belongs to the model " +
 		"with 'assay recipes restore'"
-	outdatedRemedy = "convert the tool, or choose a release that was made after its conversion"
+	outdatedRemedy = "replace the tool, or choose a release in which it has been replaced"
 )
 
 // preflight is the outcome of the preflight check for all recipes that a draft affects.
@@ -57,12 +57,8 @@ func (c *Catalog) checkPreflight(ctx context.Context, r *releaseAttempt, effects
 			refuse(draft.ObjectionOtherPreprocessing, cropRemedy, crops)
 			out.blind[name] = blind
 		}
-		// A recipe's first file passes no part whether it is refused or not. If it is loaded, the node saves the
-		// converted draft, and the results show the readings that a person needs for that draft (ADR 0174).
-		if isFirstFile := r.Unattended && e.Active.Recipe == nil; !isFirstFile {
-			outdated := withoutKnownTools(outdatedTools(e.Draft.Recipe), outdatedTools(e.Active.Recipe))
-			refuse(draft.ObjectionOutdatedTool, outdatedRemedy, outdated)
-		}
+		outdated := withoutKnownTools(outdatedTools(e.Draft.Recipe), outdatedTools(e.Active.Recipe))
+		refuse(draft.ObjectionOutdatedTool, outdatedRemedy, outdated)
 	}
 	return out, nil
 }

@@ -132,9 +132,9 @@ func (c *Catalog) givenInput(ctx context.Context, r *inspection.Recipe, model st
 	return modelInput{background: models.BackgroundIn(r, model), crops: models.CropsIn(&loaded, model)}, nil
 }
 
-// taughtInput returns what a model version has learned from. The manifests of Assay 0.5.0 and earlier do not record all
-// of that, so such a version takes the rest from the recipe with which it was released. The history of the named recipe
-// is searched first.
+// taughtInput returns what a model version has learned from. A manifest of Assay 0.5.0 records no crops, and that of a
+// classifier no background either, so such a version takes them from the recipe with which it was released. The history
+// of the named recipe is searched first.
 func (c *Catalog) taughtInput(ctx context.Context, name string, ref inspection.ModelRef) (in modelInput, _ error) {
 	m, err := c.obtained(ctx, ref)
 	if err != nil {
@@ -169,19 +169,15 @@ func (c *Catalog) taughtInput(ctx context.Context, name string, ref inspection.M
 // releasedWith returns the recipe's revision that was released with a model version, or nil if the recipe has never used
 // that version. The argument `learned` is what the version's manifest knows about its crops.
 //
-// A version that was activated alone belongs to the revision beside which it began, because it was taught from that
-// revision. But Assay 0.4.0 told its users to activate a taught model first, and then to apply its recipe. So the next
-// revision counts instead if it has another background, or if the first one contradicts the manifest.
+// That is the first revision that agrees with the manifest, because Assay 0.5.0 could release a version before its
+// recipe. If no revision agrees, it is the first of all.
 func (c *Catalog) releasedWith(
 	name string,
 	ref inspection.ModelRef,
 	learned models.CropSpec,
 ) (first *inspection.Recipe) {
 	pinned := inspection.ModelRef{Name: ref.Name, Version: ref.Version} // A release has no digest for such a version.
-	lastRevision := 0
 	for _, release := range c.releases(name) {
-		isNewRevision := release.Recipe.Number != lastRevision
-		lastRevision = release.Recipe.Number
 		if !slices.Contains(release.Models, ref) && !slices.Contains(release.Models, pinned) {
 			continue
 		}
@@ -189,14 +185,10 @@ func (c *Catalog) releasedWith(
 		if err != nil {
 			continue
 		}
-		if first = cmp.Or(first, r); !isNewRevision {
-			continue
-		}
-		if models.BackgroundIn(r, ref.Name) != models.BackgroundIn(first, ref.Name) ||
-			!slices.ContainsFunc(models.CropsIn(first, ref.Name), learned.Suits) {
+		if slices.ContainsFunc(models.CropsIn(r, ref.Name), learned.Suits) {
 			return r
 		}
-		break
+		first = cmp.Or(first, r)
 	}
 	return first
 }

@@ -88,53 +88,47 @@ func (s surfaces) wantRefusal(what string, err error) {
 }
 
 func TestModelKeepsTheBackgroundThatItWasTaughtWith(t *testing.T) {
-	for name, manifests := range map[string][]string{
-		"by its manifest":                    {"visible", "painted"},
-		"by the recipe that it was released": {`""`, `""`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newSurfaces(t, manifests...)
-			s.must(s.force("1", s.edit("x", "s", visible)))
-			s.wantRefusal("painting", s.force("", s.edit("x", "s", painted)))
-			s.wantRefusal("a mask", s.force("", s.edit("x", "s", masked)))
-			s.must(s.force("2", s.edit("x", "s", painted)))
+	s := newSurfaces(t, "visible", "painted")
+	s.must(s.force("1", s.edit("x", "s", visible)))
+	s.wantRefusal("painting", s.force("", s.edit("x", "s", painted)))
+	s.wantRefusal("a mask", s.force("", s.edit("x", "s", masked)))
+	s.must(s.force("2", s.edit("x", "s", painted)))
 
-			s.wantRefusal("the earlier model alone", s.force("1"))
-			s.wantRefusal("the earlier model by its number", s.force("", s.edit("x", "s@1", painted)))
-			s.wantRefusal("the earlier recipe alone", s.force("", s.edit("x", "s", visible)))
-			s.wantRefusal("another recipe", s.force("", s.edit("y", "s", visible)))
-			if got := s.version("x"); got != "2" {
-				t.Errorf("x has version %q, want 2", got)
-			}
-			s.must(s.rollBack(0), s.rollBack(2), s.force("1", s.edit("x", "s", visible)))
-		})
+	s.wantRefusal("the earlier model alone", s.force("1"))
+	s.wantRefusal("the earlier model by its number", s.force("", s.edit("x", "s@1", painted)))
+	s.wantRefusal("the earlier recipe alone", s.force("", s.edit("x", "s", visible)))
+	s.wantRefusal("another recipe", s.force("", s.edit("y", "s", visible)))
+	if got := s.version("x"); got != "2" {
+		t.Errorf("x has version %q, want 2", got)
+	}
+	s.must(s.rollBack(0), s.rollBack(2), s.force("1", s.edit("x", "s", visible)))
+}
+
+// activateUnchecked activates a version of "s" without the preflight check, as an earlier version of Assay did.
+func (s surfaces) activateUnchecked(version string) {
+	ref := s.resolve(inspection.ModelSelector{Name: "s", Version: version})
+	changes, err := s.registry.ActivationChanges(s.registry.Active("s"), ref, inspection.Activation{By: "ann"})
+	s.must(err)
+	_, err = s.plant.Submit(s.t.Context(), changes...)
+	s.must(err)
+	s.registry.Refresh()
+}
+
+// Assay 0.5.0 let an engineer release a model before the recipe whose crop it had learned.
+func TestOlderModelBelongsToTheRecipeThatAgreesWithIt(t *testing.T) {
+	s := newSurfaces(t, "visible, frame_size: [100, 100]", "visible, frame_size: [200, 200]")
+	s.must(s.releaseText(soundRecipe, false, firstVersion))
+	s.activateUnchecked("2")
+	s.commitText(edited(soundRecipe, "100, 100", "200, 200"))
+	if got := s.outcome(s.releaseText(soundRecipe, true)); !strings.Contains(got, "learned crops of 200 x 200") {
+		t.Errorf("version 2 with the first recipe: got %q, want a refusal", got)
 	}
 }
 
-// Assay 0.4.0 let an engineer activate a model before its recipe, and leave the two in a mismatch.
-func TestOlderModelBelongsToTheRecipeThatFollowedIt(t *testing.T) {
-	s := newSurfaces(t, `""`, `""`)
-	s.must(s.force("1", s.edit("x", "s", visible)))
-	unchecked := func(version string) {
-		ref := s.resolve(inspection.ModelSelector{Name: "s", Version: version})
-		changes, err := s.registry.ActivationChanges(s.registry.Active("s"), ref, inspection.Activation{By: "ann"})
-		s.must(err)
-		_, err = s.plant.Submit(t.Context(), changes...)
-		s.must(err)
-		s.registry.Refresh()
-	}
-	unchecked("2")
-	r, err := s.parseChange(t.Context(), s.edit("x", "s", painted))
-	s.must(err)
-	_, err = s.plant.Submit(t.Context(), inspection.ConfigChange{
-		Kind: inspection.RevisionRecipe, Name: "x", Base: r.Base, Digest: r.Digest, Body: r.Body,
-		Attachments: r.Attachments, Author: "ann", Reason: "by 0.4.0",
-	})
-	s.must(err)
-	s.wantRefusal("version 2 with the first recipe", s.force("", s.edit("x", "s", visible)))
-
-	// The mismatch that is in production blocks neither another edit, nor its repair, nor undoing that repair.
-	unchecked("1")
+func TestActiveMismatchBlocksNeitherAnEditNorItsRepair(t *testing.T) {
+	s := newSurfaces(t, "visible", "painted")
+	s.must(s.force("2", s.edit("x", "s", painted)))
+	s.activateUnchecked("1")
 	s.must(s.force("", s.edit("x", "s", painted)), s.force("2"), s.rollBack(0))
 	if got := s.version("x"); got != "1" {
 		t.Errorf("x has version %q after the rollback, want 1", got)

@@ -134,7 +134,7 @@ func TestEveryWayOfGoingLivePassesThePreflightCheck(t *testing.T) {
 		},
 		"a first file": {
 			func(s surfaces, faulty string) string { return s.readFile(renamed(faulty)) },
-			[3]string{"refused", "live", "refused"},
+			[3]string{"refused", "refused", "refused"},
 		},
 		"an edit of a release that has the fault already": {
 			func(s surfaces, faulty string) string {
@@ -159,7 +159,7 @@ func TestEveryWayOfGoingLivePassesThePreflightCheck(t *testing.T) {
 
 func TestModelKeepsTheCropThatItHasLearned(t *testing.T) {
 	const face = "box: [0, 0, 100, 100]}"
-	for source, manifest := range map[string]string{"its manifest": learnedCrop, "its first release": `""`} {
+	for source, manifest := range map[string]string{"its manifest": learnedCrop, "its first release": "visible"} {
 		t.Run("by "+source, func(t *testing.T) {
 			s := newSurfaces(t, manifest)
 			s.must(s.releaseText(soundRecipe, false, firstVersion))

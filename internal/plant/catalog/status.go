@@ -95,6 +95,9 @@ func (c *Catalog) loadSteps() loadSteps {
 // notReadyReason returns why a recipe is not ready, and what it waits for.
 func (entry *recipeEntry) notReadyReason(steps loadSteps) inspection.Problem {
 	reason := inspection.Problemf("RECIPE_UNUSABLE", "%v", entry.err)
+	if errors.Is(entry.err, models.ErrOutdated) {
+		reason = inspection.Problemf("MODEL_OUTDATED", "%v", entry.err)
+	}
 	if entry.isDue() {
 		reason = inspection.Problemf("RECIPE_LOADING", "%v", entry.err)
 	}

@@ -162,7 +162,6 @@ func withoutEvidence(text []byte) (_ []byte, files []string, _ error) {
 	}
 	m.Training.FoundHeldOut = 0
 	m.Training.HeldOut = models.HeldOut{}
-	m.Training.Considered = nil
 	for i := range m.Training.Images {
 		m.Training.Images[i].Independent = false
 	}

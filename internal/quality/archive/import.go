@@ -68,12 +68,6 @@ func (s handlers) add(
 	if p.change.YAML, err = recipe.Portable(p.change.YAML, to); err != nil {
 		return nil, err
 	}
-	if !p.recipe.Outdated().IsZero() {
-		notes = append(notes, "A check of an earlier version has been converted: try it with good and bad parts.")
-		if p.change.YAML, err = recipe.Converted(p.change.YAML); err != nil {
-			return nil, err
-		}
-	}
 	moved, err := recipe.Parse(recipeFile, p.change.YAML, p.change.Templates)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func TestModelDependsOnNeitherTheCacheNorTheCores(t *testing.T) {
 		req.Good = readable(good[:images])
 		a := Alignment{Box: image.Rect(left, 0, left+160, 160)}
 		m := must(a.Train(t.Context(), cfg, req, slog.New(slog.DiscardHandler)))
-		files, _, err := m.Version(t.Context(), cfg, models.Training{}, nil)
+		files, _, err := m.Version(t.Context(), cfg, models.Training{Background: models.BackgroundVisible}, nil)
 		return must(files, err)
 	}
 	want := version(nil, 0, 10)

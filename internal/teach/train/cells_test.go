@@ -45,7 +45,7 @@ func dividedRequest(t *testing.T, text string, count int, frame func(number int)
 
 func filesOf(t *testing.T, m *Model) (map[string][]byte, models.Training) {
 	t.Helper()
-	files, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
+	files, training, err := m.Version(t.Context(), Config{}, models.Training{Background: models.BackgroundVisible}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,12 @@ func TestLearningFromLabels(t *testing.T) {
 		if m.Validation.Escapes <= v.Escapes || !errors.Is(m.Rethreshold(1), inspection.ErrInvalid) {
 			t.Errorf("%d escapes after %d: want more, and an error for the score 1", m.Validation.Escapes, v.Escapes)
 		}
-		files, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
+		files, training, err := m.Version(
+			t.Context(),
+			Config{},
+			models.Training{Background: models.BackgroundVisible},
+			nil,
+		)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -307,7 +307,7 @@ type CollectionSummary struct {
 	// The tools whose models can be taught again. The name is empty for a recipe without tools.
 	TaughtTools []string `protobuf:"bytes,14,rep,name=taught_tools,json=taughtTools,proto3" json:"taught_tools,omitempty"`
 	// Says for each of taught_tools whether colour is "compared" or "ignored". The value is empty for a model that was
-	// taught from grey images, or by Assay 0.3.0 or earlier. Such a model does not compare colours either.
+	// taught from grey images.
 	Colours map[string]string `protobuf:"bytes,50,rep,name=colours,proto3" json:"colours,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The number of images that a model has learned with another label than they have now. If it is above 0, the product
 	// should be taught again.

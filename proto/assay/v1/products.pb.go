@@ -191,8 +191,7 @@ type Product struct {
 	Images int32 `protobuf:"varint,3,opt,name=images,proto3" json:"images,omitempty"`
 	// The error rates in production, for each recipe. They are set only for the product named in the request's rates_of.
 	LineRates []*LineRates `protobuf:"bytes,7,rep,name=line_rates,json=lineRates,proto3" json:"line_rates,omitempty"`
-	// The active version's cross-validation results. Absent if the version was imported, or was taught by Assay version
-	// 0.1.0.
+	// The active version's cross-validation results. Absent if the version was imported.
 	HeldOut       *HeldOutParts `protobuf:"bytes,8,opt,name=held_out,json=heldOut,proto3" json:"held_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 )
@@ -19,13 +20,15 @@ tools:
             caliper: {pick: strongest}, grey_outside: [0, 255], masters: [{size: 24, reading: 478.4}]}
 `
 
-// toolSamples lists images whose verdicts must survive an upgrade. The "cover" images test a trained model. The
-// "washer" images test a gauge, and are chosen so that losing the gauge's offset would flip both verdicts.
-var toolSamples = []struct {
+type toolSample struct {
 	recipe, file string
 	format       inspection.ImageFormat
 	verdict      inspection.Verdict
-}{
+}
+
+// toolSamples lists images whose verdicts must survive an upgrade. The "cover" images test a trained model. The
+// "washer" images test a gauge, and are chosen so that losing the gauge's offset would flip both verdicts.
+var toolSamples = []toolSample{
 	{"cover", "good/cover-000.jpg", inspection.FormatJPEG, inspection.Pass},
 	{"cover", "defective/cover-303.jpg", inspection.FormatJPEG, inspection.Review},
 	{"washer", "lot/W2.png", inspection.FormatPNG, inspection.Pass},
@@ -63,15 +66,16 @@ func (f fixture) reserveBadCover(dir string) {
 // judgeToolSamples inspects each of the toolSamples as a new part, whose serial starts with prefix.
 func (f fixture) judgeToolSamples(prefix string) {
 	for _, s := range toolSamples {
-		name := filepath.Base(s.file)
-		image := inspection.Image{
-			Format: s.format,
-			Data:   inspection.NewBuffer(nil, testutil.ReadFile(f.t, f.path(name))),
+		if o := f.judgeToolSample(s, prefix); o.Verdict != s.verdict {
+			f.t.Errorf("%s: got %v (%s), want %v", s.file, o.Verdict, o.Reason, s.verdict)
 		}
-		cam := f.camera(s.recipe)
-		if o := f.Judge(cam, inspection.Frame{Serial: prefix + name, Image: image}); o.Verdict != s.verdict {
-			f.t.Errorf("%s: got %v (%s), want %v", name, o.Verdict, o.Reason, s.verdict)
-		}
-		testutil.CloseCamera(f.t, cam)
 	}
+}
+
+func (f fixture) judgeToolSample(s toolSample, prefix string) camera.Outcome {
+	name := filepath.Base(s.file)
+	image := inspection.Image{Format: s.format, Data: inspection.NewBuffer(nil, testutil.ReadFile(f.t, f.path(name)))}
+	cam := f.camera(s.recipe)
+	defer testutil.CloseCamera(f.t, cam)
+	return f.Judge(cam, inspection.Frame{Serial: prefix + name, Image: image})
 }

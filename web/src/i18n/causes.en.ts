@@ -55,7 +55,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   MASTER_MISSING: 'No master for this camera',
   SENSOR_CHANGED: 'Camera changed since calibration',
   OUTSIDE_CALIBRATION: 'Edge outside the calibrated area',
-  GAUGE_OUTDATED: 'Check awaits its conversion',
+  GAUGE_OUTDATED: 'Outdated check',
   SEVERAL_EDGES: 'Several edges',
   NO_CLEAR_EDGE: 'No clear edge',
   RAGGED_EDGE: 'Second, ragged edge',

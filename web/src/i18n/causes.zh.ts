@@ -53,7 +53,7 @@ export const causes: typeof en = {
   MASTER_MISSING: '此相机没有标准件',
   SENSOR_CHANGED: '标定后相机已变动',
   OUTSIDE_CALIBRATION: '边缘在标定范围之外',
-  GAUGE_OUTDATED: '检查项等待转换',
+  GAUGE_OUTDATED: '检查项已过时',
   SEVERAL_EDGES: '有多条边缘',
   NO_CLEAR_EDGE: '没有清晰的边缘',
   RAGGED_EDGE: '另有不规则边缘',

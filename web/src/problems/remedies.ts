@@ -51,6 +51,7 @@ const remedies: Partial<Record<Code, Place>> = {
   SERVED_MODEL_NOT_READY: 'models',
   ADDON_NOT_FETCHED: 'addons',
   RECIPE_UNUSABLE: 'checks',
+  MODEL_OUTDATED: 'images',
   RECIPE_FILE_UNUSED: 'versions',
   RECIPE_WITHOUT_IMAGE_SIZE: 'checks',
   OBJECT_SIZE_UNCHECKED: 'images',

@@ -67,7 +67,7 @@ export const objections = {
   GATE_OTHER_LOCATING: (p: Params) =>
     `The part would be located in another way than when version ${p.version} of the model ${p.model} was taught, so the model would stop good parts. Teach it again, or locate the part as before.`,
   GATE_OUTDATED_TOOL: (p: Params) =>
-    `The check ${p.tool} comes from an earlier version of Assay, so no part would pass. Use a version in which that check is converted.`,
+    `The check ${p.tool} comes from an earlier version of Assay, so no part would pass. Remove the check, and add it again.`,
   GATE_BLIND_MODEL: (p: Params) =>
     `The check ${p.tool || p.model} can stop no part, because none of its model’s classes can fail a part or send it to review. Give a class a threshold, add a check of each object, or remove the check.`,
   GATE_DROPS_TEST_SETS: (p: Params) =>

@@ -55,7 +55,7 @@ export const objections: typeof en = {
   GATE_OTHER_LOCATING: (p) =>
     `工件的定位方式与模型 ${p.model} 的版本 ${p.version} 示教时不同，良品将被拦下。请重新示教，或恢复原来的定位方式。`,
   GATE_OUTDATED_TOOL: (p) =>
-    `检查项 ${p.tool} 来自 Assay 的早期版本，因此没有工件能通过。请使用该检查项已转换的版本。`,
+    `检查项 ${p.tool} 来自 Assay 的早期版本，因此没有工件能通过。请删除该检查项，然后重新添加。`,
   GATE_BLIND_MODEL: (p) =>
     `检查项 ${p.tool || p.model} 无法拦下任何工件，因为其模型没有任何类别能判为不合格或送去复核。请为某个类别设定阈值，添加对每个物体的检查，或删除该检查项。`,
   GATE_DROPS_TEST_SETS: (p) => `它将不再替代 ${p.recipes}，因而失去继承的图像。请撤销该项修改。`,

@@ -59,7 +59,7 @@ export const reasons = {
   OUTSIDE_CALIBRATION:
     'An edge lies outside the calibrated area. Move the part, or calibrate with a dot grid that fills the image.',
   GAUGE_OUTDATED:
-    'A dimension was set up with an earlier version, so no part passes. Edit the product’s converted draft, measure any master again, and release the draft.',
+    'A dimension was set up with an earlier version, so no part passes. Remove that check, and add it again.',
   // Only results of version 0.4 have the next four causes.
   WRONG_POLARITY: 'The object lay outside its two edges.',
   SEVERAL_EDGES: 'Several edges ran along the feature.',

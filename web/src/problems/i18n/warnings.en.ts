@@ -153,6 +153,8 @@ export const warnings = {
   RECIPE_LOADING: (p: Params) => `The product ${p.recipe} is being loaded. Wait a moment.`,
   RECIPE_UNUSABLE: (p: Params) =>
     `The product ${p.recipe} cannot be loaded, so none of its parts passes. Correct its checks or its model.`,
+  MODEL_OUTDATED: (p: Params) =>
+    `The product ${p.recipe} has a model from an earlier version of Assay, so none of its parts passes. Teach that model again.`,
   RECIPE_FOLDER_UNREADABLE:
     'The folder of YAML files cannot be read, so the active products stay as they are. Check the folder and its permissions.',
   RECIPE_FILE_UNUSED: (p: Params) =>

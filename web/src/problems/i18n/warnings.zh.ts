@@ -125,6 +125,8 @@ export const warnings: typeof en = {
   // Products
   RECIPE_LOADING: (p) => `正在加载产品 ${p.recipe}，请稍候。`,
   RECIPE_UNUSABLE: (p) => `产品 ${p.recipe} 无法加载，其工件均无法通过。请更正其检查项或模型。`,
+  MODEL_OUTDATED: (p) =>
+    `产品 ${p.recipe} 的模型来自 Assay 的早期版本，其工件均无法通过。请重新示教该模型。`,
   RECIPE_FOLDER_UNREADABLE:
     '无法读取 YAML 文件所在的文件夹，已启用的产品保持不变。请检查该文件夹及其权限。',
   RECIPE_FILE_UNUSED: (p) =>

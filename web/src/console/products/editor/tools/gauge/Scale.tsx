@@ -122,7 +122,7 @@ export function Scale({ path, result }: ToolFormProps) {
         )
       }
       if (!optics) next = addToolOrigin(next, path, origin) // otherwise the master names its camera
-      // A converted gauge lists the masters that must be measured again without their readings.
+      // A master without a reading must be measured again, as in a draft that version 0.5.0 has saved.
       const awaited = masters.findIndex(
         (_, i) =>
           !of(i, 'reading') &&

@@ -33,7 +33,7 @@ const searchKeys = [
   'caliper.smoothing_px',
 ]
 
-/** A gauge of version 0.4 without calipers has no form, because an edit would bypass its conversion. */
+/** A gauge of version 0.4 without calipers has no form, because an edit would revive its old readings. */
 const unlessOutdated = (Current: ToolKind['Form']) =>
   function Form(props: ToolFormProps) {
     const { outdated } = useTexts(texts)

@@ -80,7 +80,7 @@ export const en = {
   insideShade: ['Grey behind the edge, from', 'Grey behind the edge, to'],
   burrs: 'Look for burrs and chips',
   outdated:
-    'This check comes from an earlier version, so no part passes. Edit the converted draft, and release it.',
+    'This check comes from an earlier version, so no part passes. Remove it, and add it again.',
   measureAgain: (size: string, camera: string) =>
     `Show the master of ${size}${camera && ` from ${camera}`}, and enter its true size again.`,
   takeAppearance: 'Take the edges from the template',

@@ -74,7 +74,7 @@ export const zh: typeof en = {
   edgeCountHint: '边缘数量不足的工件（例如没有内孔的垫圈）将送去复判。',
   insideShade: ['边缘之后的灰度下限', '边缘之后的灰度上限'],
   burrs: '检查毛刺和缺口',
-  outdated: '此检查项来自较早的版本，因此不会放行任何工件。请编辑已转换的草稿并发布。',
+  outdated: '此检查项来自较早的版本，因此不会放行任何工件。请删除后重新添加。',
   measureAgain: (size, camera) =>
     `请显示 ${size} 的标准件${camera && `（来自 ${camera}）`}，并重新输入其实际尺寸。`,
   takeAppearance: '从模板获取边缘特征',
