@@ -108,7 +108,6 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
 		replays.Command(a),
-		results.TestSetsCommand(a),
 		evalcmd.Command(a),
 	)
 	usage.Group(root, "Access",
@@ -123,7 +122,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		bench.Command(a),
 		deliveries.ReceiveCommand(a),
 	)
-	root.AddCommand(versionCommand())
+	root.AddCommand(versionCommand(), collectioncmd.TestSetsAlias(a))
 }
 
 func versionCommand() *cobra.Command {

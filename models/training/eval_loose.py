@@ -176,7 +176,7 @@ def wheels_recipe(child, template, temp):
     """Returns the recipe with the finder that the editor proposes for an image of good wheels."""
     (temp / "template").mkdir()
     save(temp / "template/good", [template])
-    assay(child, "testsets", "add", "template", temp / "template", "--use=teaching")
+    assay(child, "collection", "add", "template", temp / "template", "--use=teaching")
     client = Client(child)
     [item] = client.call("testsets/template")["items"]
     request = {"edited": {"yaml": FINDER_RECIPE}, "test_set": "template", "item": item["id"], "propose": True}
@@ -297,7 +297,7 @@ def measure_rods(child, data, temp, grade):
     (temp / "rods/good").mkdir(parents=True)
     for name in RODS:
         cv2.imwrite(str(temp / f"rods/good/{name}.png"), cv2.imread(str(data / f"photos/rods/{name}.bmp"), 0))
-    assay(child, "testsets", "add", "rods", temp / "rods", "--use=teaching")
+    assay(child, "collection", "add", "rods", temp / "rods", "--use=teaching")
     items = {pathlib.Path(it["file"]).stem: it["id"] for it in client.call("testsets/rods")["items"]}
     for name, objects in RODS.items():
         labels = [
@@ -313,7 +313,7 @@ def measure_rods(child, data, temp, grade):
     touching = {name: with_screw(data, name) for name in RODS if name != "TESI51"}
     for name, (image, _) in touching.items():
         cv2.imwrite(str(temp / f"screws/defect/{name}.png"), image)
-    assay(child, "testsets", "add", "touching", temp / "screws", "--use=teaching")
+    assay(child, "collection", "add", "touching", temp / "screws", "--use=teaching")
     touching_items = {pathlib.Path(it["file"]).stem: it["id"] for it in client.call("testsets/touching")["items"]}
 
     def objects_in(edited, test_set, item):

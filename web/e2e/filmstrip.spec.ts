@@ -187,7 +187,7 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
   ]
   writeFileSync(node.path('lamp.yaml'), recipe.join('\n'))
   await node.cli(['recipes', 'apply', 'lamp.yaml', '--reason=A check'])
-  await node.cli(['testsets', 'add', 'lamp', 'lamps'])
+  await node.cli(['collection', 'add', 'lamp', 'lamps'])
   const tile = page.getByRole('link', { name: 'lamp Active' })
   const header = page.locator('.product-quality')
   const strip = page.getByRole('region', { name: 'Filmstrip' })

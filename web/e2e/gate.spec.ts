@@ -39,7 +39,7 @@ async function createLamp(node: AssayNode) {
   }
   saveRecipe(node, brightness(100, 150), brightness(10, 250))
   await node.cli(['recipes', 'apply', 'lamp.yaml'])
-  await node.cli(['testsets', 'add', 'lamp', 'lamps'])
+  await node.cli(['collection', 'add', 'lamp', 'lamps'])
 }
 
 async function saveDraft(node: AssayNode, left: string, right: string) {

@@ -23,7 +23,7 @@ test.use({
         mkdirSync(folder, { recursive: true })
         copyFileSync(file, `${folder}/${serial}.jpg`)
       }
-      await node.cli(['testsets', 'add', recipe, 'samples', `--reference=${boards[0].reference}`])
+      await node.cli(['collection', 'add', recipe, 'samples', `--reference=${boards[0].reference}`])
       for (const name of ['ann', 'bob']) await node.addUser(name, '--role=engineer')
       await node.addUser('vic', '--role=viewer')
     },

@@ -123,7 +123,7 @@ func labelCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			return cli.Call(a, cmd, "change the images", assayv1.NewTestSetServiceClient,
-				func(ctx context.Context, c assayv1.TestSetServiceClient) error { return label(ctx, a, c, req) })
+				func(ctx context.Context, c testSetClient) error { return label(ctx, a, c, req) })
 		},
 	}
 	flags := cmd.Flags()
@@ -142,7 +142,7 @@ func labelCommand(a *cli.App) *cobra.Command {
 }
 
 // label sends the request. If the request names no items, it applies to the items without a label.
-func label(ctx context.Context, a *cli.App, c assayv1.TestSetServiceClient, req *assayv1.UpdateTestItemsRequest) error {
+func label(ctx context.Context, a *cli.App, c testSetClient, req *assayv1.UpdateTestItemsRequest) error {
 	if len(req.GetItems()) == 0 {
 		set, err := c.GetTestSet(
 			ctx,

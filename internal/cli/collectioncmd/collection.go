@@ -29,12 +29,15 @@ func Command(a *cli.App) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "collection RECIPE",
-		Short: "Test a product on its images, and collect and label more",
+		Short: "Test a product on its images, and add, label or remove images",
 		Long: "Judge the images of a product's collection that have no score yet. Then list the mistakes and the\n" +
-			"images without a label, and say what would help. The collection is the recipe's own test set, so\n" +
-			"'assay testsets add' adds files to it. See docs/how-to/collection.md.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay testsets add cups ./samples --use testing\n" +
-			"  assay collection cups",
+			"images without a label, and say what would help. See docs/how-to/collection.md.\n\n" +
+			"The collection is the test set that has the product's name. It grows by itself with escapes, confirmed\n" +
+			"defects, false calls and a sample of checked good parts. You can keep further sets for 'assay replay'\n" +
+			"under names of the form RECIPE:LABEL.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay collection add cups ./samples --use testing\n" +
+			"  assay collection cups\n" +
+			"  assay collection add cups:golden ./samples",
 		Args: cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return callUntimed(a, cmd, "test the collection", func(ctx context.Context, conn *grpc.ClientConn) error {
@@ -51,7 +54,8 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&draftID, "draft", "", "test this draft instead of the active version")
 	cmd.Flags().BoolVar(&all, "all", false, "also list the images that are judged correctly")
-	cmd.AddCommand(collectCommand(a), labelCommand(a), widenCommand(a), thresholdCommand(a))
+	cmd.AddCommand(setCommands(a)...)
+	cmd.AddCommand(listCommand(a), collectCommand(a), labelCommand(a), widenCommand(a), thresholdCommand(a))
 	return cmd
 }
 

@@ -59,7 +59,7 @@ func (t *teaching) printLeft(ctx context.Context, paths []string, uploaded []upl
 	}
 	if len(ids) > 0 {
 		fmt.Fprintf(t.remarks, "Warning: these files have left their folder, but their images stay in the collection "+
-			"and are still taught:\n%sTo withdraw them, run this command, and teach again:\n  assay testsets remove %s %s "+
+			"and are still taught:\n%sTo withdraw them, run this command, and teach again:\n  assay collection remove %s %s "+
 			"--reason 'the files were removed'\n",
 			strings.Join(lines, ""), t.req.GetRecipe(), strings.Join(ids, " "))
 	}

@@ -61,7 +61,7 @@ func (s *session) print(ctx context.Context, r *assayv1.Replay) error {
 		}
 		return nil
 	case r.GetTotal() == 0 && r.GetTestSet() != "":
-		fmt.Fprintln(out, "The test set has no such image. Fill it with 'assay testsets add', "+
+		fmt.Fprintln(out, "The test set has no such image. Fill it with 'assay collection add', "+
 			"or replay recorded frames with --since.")
 		return nil
 	case r.GetTotal() == 0:
@@ -118,7 +118,7 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if p.GetAll().GetDraft().GetEscapes().GetOf() == 0 {
 		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned, "+
 			"and that chose no settings.\n"+
-			"Add a folder of bad samples with 'assay testsets add', and replay that set.")
+			"Add a folder of bad samples with 'assay collection add', and replay that set.")
 	}
 	if p.GetDraftLatency().GetImages() > 0 {
 		fmt.Fprintln(out)

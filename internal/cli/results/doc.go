@@ -1,2 +1,2 @@
-// Package results implements the commands "assay results", "assay export" and "assay testsets".
+// Package results implements the commands "assay results" and "assay export".
 package results

@@ -24,7 +24,7 @@ import (
 
 // ExportCommand returns "assay export".
 func ExportCommand(a *cli.App) *cobra.Command {
-	var flags resultFlags
+	var flags cli.ResultFlags
 	var format, labels, out string
 	cmd := &cobra.Command{
 		Use:   "export [parts|results|defects|values]",
@@ -42,7 +42,7 @@ func ExportCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if req.Filter, err = flags.build(); err != nil {
+			if req.Filter, err = flags.Build(); err != nil {
 				return err
 			}
 			if out == "-" {
@@ -54,7 +54,7 @@ func ExportCommand(a *cli.App) *cobra.Command {
 			return exportFile(cmd.Context(), a, req, cmp.Or(out, name))
 		},
 	}
-	flags.register(cmd)
+	flags.Register(cmd)
 	cmd.Flags().
 		StringVar(&format, "format", "", "csv, ndjson or parquet, or dfq for values (default: the extension of --out, else csv)")
 	cmd.Flags().StringVar(&labels, "labels", "", "write training data instead of a table: coco or yolo")

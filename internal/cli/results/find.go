@@ -24,7 +24,7 @@ func (o *options) find(
 	client assayv1.ResultServiceClient,
 	text string,
 ) (done bool, err error) {
-	if text == "" || o.filter.filter.GetSerial() != "" {
+	if text == "" || o.filter.Filter.GetSerial() != "" {
 		return false, fmt.Errorf("%w: give one serial: as the argument, or with --serial", usage.Err)
 	}
 	if !isResultID(text) && (o.watch || o.falseCallsDir != "") {
@@ -33,7 +33,7 @@ func (o *options) find(
 	call, cancel := cli.CallContext(ctx)
 	defer cancel()
 	exact, err := client.ListResults(call, &assayv1.ListResultsRequest{
-		Filter:   &assayv1.ResultFilter{Serial: text, Simulated: o.filter.filter.GetSimulated()},
+		Filter:   &assayv1.ResultFilter{Serial: text, Simulated: o.filter.Filter.GetSimulated()},
 		PageSize: 1,
 	})
 	switch {

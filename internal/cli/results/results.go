@@ -16,7 +16,7 @@ import (
 
 // options are the flags of "assay results".
 type options struct {
-	filter        resultFlags
+	filter        cli.ResultFlags
 	limit         int
 	all           bool
 	watch         bool
@@ -50,7 +50,7 @@ func Command(a *cli.App) *cobra.Command {
 		},
 	}
 
-	o.filter.register(cmd)
+	o.filter.Register(cmd)
 	f := cmd.Flags()
 	f.IntVarP(&o.limit, "limit", "n", 20, "show at most this many")
 	f.BoolVar(&o.all, "all", false, "show all that match")
@@ -86,7 +86,7 @@ func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
 	defer conn.Close()
 	client := assayv1.NewResultServiceClient(conn)
 
-	filter, err := o.filter.build()
+	filter, err := o.filter.Build()
 	if err != nil {
 		return err
 	}

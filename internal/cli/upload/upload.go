@@ -1,4 +1,4 @@
-// Package upload sends folders of labelled images to a test set, for "assay teach" and "assay testsets add".
+// Package upload sends folders of labelled images to a test set, for "assay teach" and "assay collection add".
 package upload
 
 import (

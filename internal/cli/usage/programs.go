@@ -14,7 +14,7 @@ func Programs() map[string][]string {
 			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "collection", "containments",
 			"deliveries", "demo", "drafts", "eval", "export", "free", "hermes", "interlock", "job", "keys", "models",
 			"parts", "products", "receive", "recipes", "render", "replay", "results", "settings", "stations",
-			"status", "stream", "takeover", "teach", "template", "testsets", "thresholds", "users", "version",
+			"status", "stream", "takeover", "teach", "template", "thresholds", "users", "version",
 		},
 		"assayd": {
 			"backup", "config", "devices", "golden", "init", "join", "record", "restore", "runtime",

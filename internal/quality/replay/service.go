@@ -248,7 +248,7 @@ func (s *Service) newReplay(
 	case req.TestSet == "":
 		return r, req.Items, nil
 	case inspection.TestSetRecipe(req.TestSet) != r.Recipe():
-		return r, nil, fmt.Errorf("%w: test set %.80q does not belong to recipe %q: see 'assay testsets'",
+		return r, nil, fmt.Errorf("%w: test set %.80q does not belong to recipe %q: see 'assay collection list'",
 			inspection.ErrInvalid, req.TestSet, r.Recipe())
 	}
 	set, items, err := s.deps.TestSets.Items(ctx, req.TestSet, req.Replaces...)

@@ -82,7 +82,7 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 func (s *Service) unprovenWarnings(context.Context) (warnings []inspection.Problem) {
 	const format = "recipe %s is not yet tested with bad parts%s, so it may miss many defects: " +
 		"put images of bad parts that a person chose into FOLDER/defect, " +
-		"then run 'assay testsets add %[1]s FOLDER' and 'assay replay %[1]s'"
+		"then run 'assay collection add %[1]s FOLDER' and 'assay replay %[1]s'"
 	for _, u := range s.unproven() {
 		with := ""
 		if tools := u.namedTools(); tools != nil {

@@ -67,7 +67,7 @@ func (s *Service) get(
 		}
 	}
 	if err == nil && len(items) == 0 && !set.Own() {
-		err = fmt.Errorf("test set %s: %w: see 'assay testsets'", name, inspection.ErrNotFound)
+		err = fmt.Errorf("test set %s: %w: see 'assay collection list'", name, inspection.ErrNotFound)
 	}
 	return set, items, err
 }

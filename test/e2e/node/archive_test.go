@@ -90,7 +90,7 @@ func TestABadArchiveChangesNothing(t *testing.T) {
 		filepath.Join(folder, "defect", "a.jpg"),
 		testutil.ImageBytes(from.BadBoard(inspection.FormatJPEG)),
 	)
-	from.MustAssay("testsets", "add", testutil.Boards, folder)
+	from.MustAssay("collection", "add", testutil.Boards, folder)
 	file := exportProduct(from, testutil.Boards)
 	good := testutil.ReadFile(t, file)
 

@@ -160,7 +160,7 @@ func TestObjectsReachExportsReplaysAndTheGate(t *testing.T) {
 	folder := t.TempDir()
 	bad := testutil.Mono8ToPNG(t, codetest.Raw(looseBelt(40, 4, 1)))
 	testutil.WriteFile(t, filepath.Join(folder, "defect", "a.png"), bad)
-	n.MustAssay("testsets", "add", "loose", folder)
+	n.MustAssay("collection", "add", "loose", folder)
 	blind := &assayv1.ApplyRecipeRequest{
 		Yaml: strings.Replace(looseRecipe, "area_px: 100", "area_px: 5000", 1),
 		Base: 1,

@@ -60,7 +60,7 @@ func (f fixture) reserveBadCover(dir string) {
 	folder := f.t.TempDir()
 	content := testutil.ReadFile(f.t, filepath.Join(dir, "defective/cover-302.jpg"))
 	testutil.WriteFile(f.t, filepath.Join(folder, "defect/cover-302.jpg"), content)
-	f.asEve("testsets", "add", "cover", folder, "--use", "testing")
+	f.asEve("collection", "add", "cover", folder, "--use", "testing")
 }
 
 // judgeToolSamples inspects each of the toolSamples as a new part, whose serial starts with prefix.

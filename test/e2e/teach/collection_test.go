@@ -27,7 +27,7 @@ func (l line) addCovers(use, folder string, kind parts.Defect, numbers ...int) s
 	for _, n := range numbers {
 		check(os.WriteFile(filepath.Join(dir, folder, fmt.Sprint(n, ".jpg")), must(parts.JPEG(n, kind)), 0o600))
 	}
-	return l.MustAssay("testsets", "add", "cover", dir, "--use", use)
+	return l.MustAssay("collection", "add", "cover", dir, "--use", use)
 }
 
 // images returns the collection's summary, and its images by file name or serial.

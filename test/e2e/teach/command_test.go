@@ -167,7 +167,7 @@ func TestDraftsOfOtherSizesAreComparedAndTeachingAgainKeepsTheSize(t *testing.T)
 	reserved := t.TempDir()
 	writeCovers(reserved, "good", 10, 2, parts.Good)
 	writeCovers(reserved, "defect", 20, 1, parts.MissingPlate)
-	l.MustAssay("testsets", "add", "cover", reserved, "--use", "testing")
+	l.MustAssay("collection", "add", "cover", reserved, "--use", "testing")
 
 	teachAgain := func(side int, flags ...string) (draftID string) {
 		t.Helper()

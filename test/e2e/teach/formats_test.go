@@ -80,7 +80,7 @@ func (l line) wantOneIdentity(dir string, files [][]byte) {
 		l.postFile("/v1/testsets/cover/files", "good", file, http.StatusOK)
 	}
 	_, uploaded := l.images("")
-	l.MustAssay("testsets", "add", "cover", dir)
+	l.MustAssay("collection", "add", "cover", dir)
 	if _, all := l.images(""); len(all) != len(uploaded) {
 		l.t.Errorf("the command line has added %d images that the page had uploaded", len(all)-len(uploaded))
 	}

@@ -68,14 +68,14 @@ func TestFoldersThatNobodyHasLabelledAddNothing(t *testing.T) {
 
 	rejects := writeCovers(t.TempDir(), "rejects", 20, 1, parts.MissingPlate)
 	refused("teach", "--name=cover", "--release", rejects)
-	l.MustAssay(refused("testsets", "add", "cover", rejects)...)
+	l.MustAssay(refused("collection", "add", "cover", rejects)...)
 	testutil.WantText(t, l.labelsOf("cover"), "cover-010=bad:", "cover-020=bad:")
 
 	// The engineer deletes a file, and expects the model to forget it.
 	check(os.Remove(filepath.Join(good, "cover-003.jpg")))
 	out = l.MustAssay("teach", "--name=cover", "--good", good)
 	testutil.WantText(t, out, "have left their folder", filepath.Join(good, "cover-003.jpg"), "of 4 good parts")
-	withdrawal := regexp.MustCompile(`assay (testsets remove cover \w+) --reason`).FindStringSubmatch(out)[1]
+	withdrawal := regexp.MustCompile(`assay (collection remove cover \w+) --reason`).FindStringSubmatch(out)[1]
 	l.MustAssay(strings.Fields(withdrawal)...)
 	if out = l.MustAssay("teach", "--name=cover", "--good", good); strings.Contains(out, "have left") {
 		t.Errorf("after the withdrawal, teach says %q", out)
@@ -139,7 +139,7 @@ func TestImportedProductKeepsItsDecisionsAndTheGateMissesLostDefects(t *testing.
 
 	second := moveTo("--test-set")
 	testutil.WantText(t, second.MustAssay("teach", "--name=cover"), "of 9 good parts", "of 1 bad parts")
-	second.MustAssay("testsets", "remove", "cover", defect, "--reason=it was dust")
+	second.MustAssay("collection", "remove", "cover", defect, "--reason=it was dust")
 	if _, errs, _ := second.Assay("teach", "--name=cover", "--release"); strings.Contains(errs, objection) {
 		t.Errorf("the gate objects although the defect was withdrawn: %s", errs)
 	}

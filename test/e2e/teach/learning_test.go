@@ -104,7 +104,7 @@ func TestDecisionsAreTaughtAndCheckedAgainAtTheRelease(t *testing.T) {
 	l.withdraw(learned, "not first")
 	l.MustAssay("collection", "label", "cover", learned, "--use", "testing")
 	wantError(t, l.releaseDraft(second.GetDraft()), "reserved for testing")
-	l.MustAssay("testsets", "remove", "cover", learned)
+	l.MustAssay("collection", "remove", "cover", learned)
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.62 {
 		t.Errorf("got %v, want the threshold of version 1", rule)
 	}

@@ -232,7 +232,7 @@ func TestTemporaryFilesCostNoImage(t *testing.T) {
 
 	n.run("assay teach", 40, n.assay("teach", "--name=cover", "--size=128", "--grade=standard", "--release", coversDir))
 	n.upload("/v1/testsets/cover/files", 30, "good", testCovers)
-	n.run("assay testsets add", 0, n.assay("testsets", "add", "cover", coversDir))
+	n.run("assay collection add", 0, n.assay("collection", "add", "cover", coversDir))
 	product := n.download("/v1/recipes/cover/archive?test_set=true")
 	n.upload("/v1/recipes/import", 8, "file", map[string][]byte{"cover.zip": product})
 	n.run("assay products import", 8, n.assay("products", "import", testutil.TempFile(t, "cover.zip", product)))

@@ -124,7 +124,7 @@ func (e *engineer) upload(use, folder string, files ...[]byte) {
 		e.files[name] = file
 		testutil.WriteFile(e.t, filepath.Join(dir, name), file)
 	}
-	e.MustAssay("testsets", "add", "cover", dir, "--use", use)
+	e.MustAssay("collection", "add", "cover", dir, "--use", use)
 }
 
 // collectFromLine has the line collect the images, and confirms them as good.

@@ -1,4 +1,4 @@
-package results
+package collectioncmd
 
 import (
 	"context"
@@ -21,8 +21,8 @@ import (
 
 var resultID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-func addToTestSetCommand(a *cli.App) *cobra.Command {
-	var filter resultFlags
+func addCommand(a *cli.App) *cobra.Command {
+	var filter cli.ResultFlags
 	var all bool
 	var use string
 	var labels upload.Labels
@@ -36,15 +36,15 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 			"  a filter     all decided results of the set's recipe that match the filter, or --all\n" +
 			"  folders      of images, or single images\n\n" + upload.LabelsHelp + "\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 a named result or a file was left out.",
-		Example: "  assay testsets add cups:golden ./samples\n" +
-			"  assay testsets add cups --bad ./rejects\n" +
-			"  assay testsets add cups:lot-7 --lot LOT-7\n" +
-			"  assay testsets add cups 208f21b5ff2d93c47320dc96cf64a647",
+		Example: "  assay collection add cups:golden ./samples\n" +
+			"  assay collection add cups --bad ./rejects\n" +
+			"  assay collection add cups:lot-7 --lot LOT-7\n" +
+			"  assay collection add cups 208f21b5ff2d93c47320dc96cf64a647",
 		Args: cli.Args(1, 10_000, "a test set, and result ids or a folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			header.Name = args[0]
 			req := &assayv1.AddTestResultsRequest{Name: args[0], By: header.GetBy(), Reason: header.GetReason()}
-			query, err := filter.build()
+			query, err := filter.Build()
 			if err == nil {
 				header.Use, err = cli.ParseUse(use)
 			}
@@ -74,14 +74,15 @@ func addToTestSetCommand(a *cli.App) *cobra.Command {
 			return addToTestSet(cmd.Context(), a, req, header, images)
 		},
 	}
-	filter.register(cmd)
+	filter.Register(cmd)
 	labels.Register(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&all, "all", false, "all decided results of the set's recipe")
 	flags.StringVar(&use, "use", "", cli.UseHelp)
 	flags.StringVar(&header.View, "view", "", "the view that the folder's images show")
 	flags.StringVar(&header.Reference, "reference", "", "the template that the folder's images are compared with")
-	registerAuthor(cmd, &header.By, &header.Reason, "reason, for the audit log")
+	flags.StringVar(&header.Reason, "reason", "", "reason, for the audit log")
+	registerBy(cmd, &header.By)
 	return cmd
 }
 

@@ -1,4 +1,4 @@
-package results
+package collectioncmd
 
 import (
 	"cmp"
@@ -15,20 +15,28 @@ import (
 
 type testSetClient = assayv1.TestSetServiceClient
 
-// TestSetsCommand returns `assay testsets`.
-func TestSetsCommand(a *cli.App) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "testsets [RECIPE]",
-		Short: "List and fill the sets of images on which changes are tested",
-		Long: "List the test sets. A test set contains copies of images that are labelled good or bad.\n" +
-			"'assay replay' uses it to test a draft.\n\n" +
-			"Each recipe has a test set of the same name, which automatically collects escapes, confirmed\n" +
-			"defects, false calls and a sample of checked good parts. Name your own test sets RECIPE:LABEL.\n\n" +
-			cli.ExitStatusHelp,
-		Example: "  assay testsets\n" +
-			"  assay testsets show cups --kind escape\n" +
-			"  assay testsets add cups:golden ./samples                  # with good/ and defect/\n" +
-			"  assay testsets add cups:lot-7 --lot LOT-7                 # its decided results",
+// setCommands returns the commands that also work on a named set, such as cups:golden.
+func setCommands(a *cli.App) []*cobra.Command {
+	return []*cobra.Command{addCommand(a), showCommand(a), removeCommand(a), deleteCommand(a)}
+}
+
+// TestSetsAlias returns the hidden command "assay testsets", which older scripts call. It is not one of Cobra's aliases,
+// because "assay testsets RECIPE" lists that recipe's sets, whereas "assay collection RECIPE" tests its images.
+func TestSetsAlias(a *cli.App) *cobra.Command {
+	cmd := listCommand(a)
+	cmd.Use = "testsets [RECIPE]"
+	cmd.Hidden = true
+	cmd.AddCommand(setCommands(a)...)
+	return cmd
+}
+
+func listCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list [RECIPE]",
+		Short: "List the collections and the named test sets",
+		Long: "List the test sets, with the numbers of their good and bad images. A product's collection is the set\n" +
+			"that has the product's name.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay collection list cups",
 		Args: cli.Args(0, 1, "at most a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := &assayv1.ListTestSetsRequest{Recipe: strings.Join(args, "")}
@@ -42,8 +50,6 @@ func TestSetsCommand(a *cli.App) *cobra.Command {
 				})
 		},
 	}
-	cmd.AddCommand(showTestSetCommand(a), addToTestSetCommand(a), removeTestItemsCommand(a), deleteTestSetCommand(a))
-	return cmd
 }
 
 func printTestSets(a *cli.App, sets ...*assayv1.TestSet) error {
@@ -93,7 +99,7 @@ func printTestSets(a *cli.App, sets ...*assayv1.TestSet) error {
 func testSetNotes(s *assayv1.TestSet) (notes []string) {
 	if n := s.GetMissing(); n > 0 {
 		notes = append(notes, fmt.Sprintf("%s: %d without image, which no replay can check: "+
-			"see 'assay testsets show %[1]s --missing'.", s.GetName(), n))
+			"see 'assay collection show %[1]s --missing'.", s.GetName(), n))
 	}
 	if n := s.GetCounts().GetUndecided(); n > 0 {
 		notes = append(notes, fmt.Sprintf("%s: %d without truth, because the decision was withdrawn "+
@@ -101,19 +107,19 @@ func testSetNotes(s *assayv1.TestSet) (notes []string) {
 	}
 	if d := s.GetDropped(); d.GetEscapes()+d.GetDefects()+d.GetFalseCalls()+d.GetGood() > 0 {
 		notes = append(notes, fmt.Sprintf("%s is full, and has dropped %d escapes, %d defects, %d false calls and "+
-			"%d good parts. What 'assay testsets add' adds is never dropped.",
+			"%d good parts. What 'assay collection add' adds is never dropped.",
 			s.GetName(), d.GetEscapes(), d.GetDefects(), d.GetFalseCalls(), d.GetGood()))
 	}
 	return notes
 }
 
-func showTestSetCommand(a *cli.App) *cobra.Command {
+func showCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.GetTestSetRequest{PageSize: 1000}
 	cmd := &cobra.Command{
 		Use:     "show SET",
 		Short:   "List the images of a test set",
 		Long:    "List the images of a test set, escapes and defects first.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay testsets show cups --missing",
+		Example: "  assay collection show cups --missing",
 		Args:    cli.Args(1, 1, "a test set"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
@@ -183,14 +189,9 @@ func printTestItems(a *cli.App, set *assayv1.TestSet, items []*assayv1.TestItem)
 	return printTestSets(a, set)
 }
 
-func registerAuthor(cmd *cobra.Command, by, reason *string, reasonHelp string) {
-	cmd.Flags().StringVar(by, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
-	cmd.Flags().StringVar(reason, "reason", "", reasonHelp)
-}
-
 const removalReason = "reason, for the audit log (required if an image is defective, or counts for a release rule)"
 
-func removeTestItemsCommand(a *cli.App) *cobra.Command {
+func removeCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.RemoveTestItemsRequest{}
 	cmd := &cobra.Command{
 		Use:   "remove SET ITEM...",
@@ -198,7 +199,7 @@ func removeTestItemsCommand(a *cli.App) *cobra.Command {
 		Long: "Remove images from a test set. Their results and decisions stay. If the recipe has a release rule,\n" +
 			"this requires the admin role. A removed result is added to its recipe's own test set again if an\n" +
 			"operator makes a new decision on it.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay testsets remove cups 208f21b5ff2d93c47320dc96cf64a647 --reason \"the crack is on the far side\"",
+		Example: "  assay collection remove cups 208f21b5ff2d93c47320dc96cf64a647 --reason \"the crack is on the far side\"",
 		Args:    cli.Args(2, 10_000, "a test set and the ids of its items"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
@@ -213,11 +214,12 @@ func removeTestItemsCommand(a *cli.App) *cobra.Command {
 				})
 		},
 	}
-	registerAuthor(cmd, &req.By, &req.Reason, removalReason)
+	cmd.Flags().StringVar(&req.Reason, "reason", "", removalReason)
+	registerBy(cmd, &req.By)
 	return cmd
 }
 
-func deleteTestSetCommand(a *cli.App) *cobra.Command {
+func deleteCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.RemoveTestSetRequest{}
 	cmd := &cobra.Command{
 		Use:   "delete SET",
@@ -225,7 +227,7 @@ func deleteTestSetCommand(a *cli.App) *cobra.Command {
 		Long: "Remove all images of a test set. A recipe's own set then grows again from the next decisions.\n" +
 			"If the recipe has a release rule, this requires the admin role.\n\n" +
 			cli.ExitStatusHelp,
-		Example: "  assay testsets delete cups:lot-7 --reason \"old fixture\"",
+		Example: "  assay collection delete cups:lot-7 --reason \"old fixture\"",
 		Args:    cli.Args(1, 1, "a test set"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Name = args[0]
@@ -239,7 +241,8 @@ func deleteTestSetCommand(a *cli.App) *cobra.Command {
 				})
 		},
 	}
-	registerAuthor(cmd, &req.By, &req.Reason, removalReason)
+	cmd.Flags().StringVar(&req.Reason, "reason", "", removalReason)
+	registerBy(cmd, &req.By)
 	return cmd
 }
 
