@@ -130,12 +130,13 @@ export class Journey {
     this.pauses--
   }
 
-  /** Prints the clicks of one job, checks them against its bar, and begins to count the next job. */
-  async endJob(name: string, bar: number): Promise<void> {
+  /** Prints the clicks of one job, checks them against its bar, and returns their number. The next job begins at 0. */
+  async endJob(name: string, bar: number): Promise<number> {
     await this.flush()
     const clicks = this.clicks.splice(0)
     process.stdout.write(`${name}: ${clicks.length} clicks: ${clicks.join(' | ')}\n`)
     expect.soft(clicks.length, name).toBeLessThanOrEqual(bar)
+    return clicks.length
   }
 
   /** Prints the counts, and checks them against their bars. */

@@ -1,0 +1,166 @@
+// The size of a newcomer's first hour: the controls and the words on four screens, and the clicks of three jobs.
+import { writeFileSync } from 'node:fs'
+import type { Page } from '@playwright/test'
+import { renderCaps, renderExamples, teachLooseCaps } from './support/caps.ts'
+import { long } from './support/collection.ts'
+import { expectVerdict, panel, placeOf, tryFiles } from './support/editor.ts'
+import { expect, test } from './support/fixtures.ts'
+import { beginProduct, Journey, saveAndRelease } from './support/journey.ts'
+import type { AssayNode } from './support/node.ts'
+import type { ReviewPage } from './support/review-page.ts'
+import { unbrokenShift } from './support/shift.ts'
+import { measureScreen } from './support/size.ts'
+import { filesIn, submit } from './support/teaching.ts'
+
+/** Version 0.5.0 (commit f8e4c8221), measured with the same images and the same counting, but by its own steps. */
+const before = {
+  controls: { 'new product': 29, editor: 43, review: 45, line: 44 },
+  words: { 'new product': 203, editor: 138, review: 187, line: 339 },
+  clicks: { surface: 8, level: 12, classifier: 12 },
+}
+/** The largest share of its sum before that each sum may have. */
+const bars = { controls: 0.6, words: 0.6, clicks: 0.8 }
+
+/** The tests fill this in, and the last test reads it. */
+const now: Record<keyof typeof before, Record<string, number>> = {
+  controls: {},
+  words: {},
+  clicks: {},
+}
+
+test.use({
+  operator: '',
+  viewport: { width: 1366, height: 800 },
+  nodeSetup: { cameras: true, settings: { 'recipes.dir': '', ...unbrokenShift } },
+})
+
+async function countScreen(review: ReviewPage, screen: keyof typeof before.controls) {
+  const { controls, words } = await measureScreen(review.page)
+  now.controls[screen] = controls.length
+  now.words[screen] = words.length
+  process.stdout.write(`${screen}: ${controls.length} controls: ${controls.join(' | ')}\n`)
+  process.stdout.write(`${screen}: ${words.length} words: ${words.join(' ')}\n`)
+  await review.screenshot(`size-${screen.replace(' ', '-')}`)
+}
+
+/** Ends a job, whose product must be released by now. */
+async function countClicks(node: AssayNode, job: Journey, name: keyof typeof before.clicks) {
+  await expect.poll(() => node.get('v1/recipes')).toHaveProperty('recipes.length', 1)
+  now.clicks[name] = await job.endJob(name, before.clicks[name] + 1)
+}
+
+test('a surface', async ({ node, page, review }) => {
+  test.slow()
+  await node.cli(['render', '--covers', 'covers'])
+  const [first, ...others] = filesIn(node.path('covers/good')).slice(0, 10)
+  const job = await Journey.start(page, node.url)
+  await beginProduct(page, 'cover', first, /^Surface/)
+  await expect(page.getByText('1 of 1 chosen')).toBeVisible()
+  await page.getByLabel('Images of good parts').setInputFiles(others)
+  await expect(page.getByText('10 of 10 chosen')).toBeVisible()
+  await review.button('Teach').click()
+  await expect(review.button('Create product')).toBeEnabled(long)
+  await submit(review, 'Create product')
+  await countClicks(node, job, 'surface')
+})
+
+/** Runs in the page. Draws a bottle whose drink reaches up to a height in px. */
+function drawBottle(level: number): string {
+  const image = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
+  const pen = image.getContext('2d')!
+  pen.fillStyle = '#e4e6e8'
+  pen.fillRect(0, 0, 320, 240)
+  pen.fillStyle = '#c4cacc'
+  pen.fillRect(110, 20, 100, 220)
+  pen.fillStyle = '#7a4a14'
+  pen.fillRect(114, level, 92, 240)
+  return image.toDataURL().split(',')[1]
+}
+
+async function renderBottle(page: Page, node: AssayNode, level: number): Promise<string> {
+  const file = node.path(`bottle-${level}.png`)
+  writeFileSync(file, await page.evaluate(drawBottle, level), 'base64')
+  return file
+}
+
+test('a level with limits, and its two screens', async ({ node, page, review }) => {
+  const size = [320, 240]
+  const [first, ...others] = await Promise.all(
+    [120, 117, 118, 119, 121, 122, 123].map((level) => renderBottle(page, node, level)),
+  )
+  const job = await Journey.start(page, node.url)
+  await page.getByRole('textbox', { name: 'Product name' }).fill('bottle')
+  await page.getByLabel('Image of a good part', { exact: true }).setInputFiles(first)
+  await expect(review.button(/^Surface/)).toBeEnabled()
+  await countScreen(review, 'new product')
+
+  await review.button(/^A level/).click()
+  await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
+  await review.drag(await placeOf(page, size, 140, 70), await placeOf(page, size, 180, 170))
+  await expectVerdict(page, 'PASS')
+  await countScreen(review, 'editor')
+
+  await tryFiles(page, others)
+  await review.button('Label as good').click()
+  await review.button('Set limits').click()
+  await review.button('Use these limits').click(long)
+  await saveAndRelease(page)
+  await countClicks(node, job, 'level')
+})
+
+test('a classifier', async ({ node, page, review }) => {
+  test.slow()
+  await renderExamples(node, page, { good: 'Blue', red: 'Red', yellow: 'Yellow' })
+  const job = await Journey.start(page, node.url)
+  await beginProduct(page, 'caps', filesIn(node.path('caps/good'))[0], /^Which kind/)
+  await review.button('Use the whole image').click()
+  await review.button('Classes and examples').click()
+  await review.dialog.locator('input[webkitdirectory]').setInputFiles(node.path('caps'))
+  await review.button('Teach').click()
+  await expect(page.getByRole('table', { name: 'Confusion matrix' })).toBeVisible(long)
+  await review.button('Done').click()
+  await saveAndRelease(page)
+  await countClicks(node, job, 'classifier')
+})
+
+test.describe(() => {
+  test.use({ operator: 'Li Na' })
+
+  test('six images of loose caps, of which one cap is unsure', async ({ node, page, review }) => {
+    test.slow()
+    await teachLooseCaps(node, page)
+    for (let n = 0; n < 6; n++) {
+      const row = ['Red', n === 3 ? 'Green' : 'White', 'Blue', null] as const
+      await renderCaps(page, node.path('line', `caps-${n}.png`), [...row], n)
+    }
+    await node.stream(['line'], { recipe: 'loose' })
+    await node.waitForImages()
+    expect(await node.openCount()).toBe(1)
+
+    await review.open(node, { theme: 'light' })
+    await review.waitUntilDecidable()
+    await expect(page.getByRole('group', { name: 'Which class is it?' })).toBeVisible()
+    await countScreen(review, 'review')
+
+    await review.navigate('line')
+    await expect(review.section('Why parts were lost')).toContainText('1 of 6 parts')
+    await countScreen(review, 'line')
+  })
+})
+
+test('the sums stay below their bars', () => {
+  const sum = (counts: Record<string, number>) => Object.values(counts).reduce((a, b) => a + b, 0)
+  const print = (name: string, old: number, present: number) => {
+    const cells = [old, present, (present / old).toFixed(2)].map((it) => String(it).padStart(8))
+    process.stdout.write(`${name.padEnd(24)}${cells.join('')}\n`)
+  }
+  process.stdout.write(`${''.padEnd(24)}   0.5.0     now   share\n`)
+  for (const figure of ['controls', 'words', 'clicks'] as const) {
+    for (const [name, old] of Object.entries(before[figure])) {
+      print(`${figure}, ${name}`, old, now[figure][name])
+    }
+    print(`${figure}, sum`, sum(before[figure]), sum(now[figure]))
+    expect.soft(Object.keys(now[figure]), 'measured').toEqual(Object.keys(before[figure]))
+    expect.soft(sum(now[figure]), figure).toBeLessThanOrEqual(bars[figure] * sum(before[figure]))
+  }
+})
