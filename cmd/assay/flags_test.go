@@ -27,10 +27,10 @@ func TestAssaydKnowsTheCommands(t *testing.T) {
 
 func TestRmAndRemoveAreTheSame(t *testing.T) {
 	for typed, want := range map[string]string{
-		"models remove":   "assay models rm",
-		"models delete":   "assay models rm",
-		"users rm":        "assay users remove",
-		"users ls":        "assay users list",
+		"models remove":     "assay models rm",
+		"models delete":     "assay models rm",
+		"users rm":          "assay users remove",
+		"users ls":          "assay users list",
 		"collection rm":     "assay collection remove",
 		"collection delete": "assay collection delete",
 	} {

@@ -201,7 +201,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await review.button('Add recorded parts').click()
     await expect(tiles(page).nth(3)).toContainText('Was unsure')
     await tiles(page).first().click()
-    await page.keyboard.type('4444')
+    await page.keyboard.type('iiii')
     await teach(review)
     await review.button('Done').click()
     await page.getByRole('combobox', { name: 'Must be here' }).selectOption('Green')
@@ -213,7 +213,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
   })
 
   await test.step('the page Line counts the parts of each class', async () => {
-    await page.goto(`${node.url}?lang=en#line`)
+    await page.goto(`${node.url}?lang=en#line?tab=details`)
     const rows = review.section('Parts by class').getByRole('row')
     await expect(rows).toContainText([/^Class/, /^Unsure4/, /^Blue1/, /^Green1/, /^Red1/])
     await review.screenshot('classify-line')

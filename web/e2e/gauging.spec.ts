@@ -187,7 +187,7 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
       files.push(await part(i === 20 ? 16.25 : 16 + 0.03 * Math.sin(i * i)))
     }
     await take(files)
-    await review.navigate(`line?from=${new Date(Date.now() - 3600_000).toISOString()}`)
+    await review.navigate(`line?tab=details&from=${new Date(Date.now() - 3600_000).toISOString()}`)
     const row = card(page, 'Measured values').getByRole('row', { name: /^Diameter \(rim\)/ })
     const index = /^\d\.\d\d$/
     await expect(row.getByRole('cell')).toHaveText([

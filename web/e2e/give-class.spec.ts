@@ -1,56 +1,12 @@
 // An operator gives a flagged region or object its class. See docs/how-to/review.md.
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname } from 'node:path'
 import type { Page } from '@playwright/test'
 import type { GetTestSetResponse } from '../src/wire.gen.ts'
 import { audit } from './support/audit.ts'
+import { renderCaps, teachCaps, teachLooseCaps } from './support/caps.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { AssayNode } from './support/node.ts'
 
 test.use({ viewport: { width: 1280, height: 800 }, nodeSetup: { settings: { 'recipes.dir': '' } } })
-
-const [blue, red, yellow, green] = ['#4f82e9', '#ef5a50', '#e8d040', '#3fbe5f']
-
-/** Runs in the page, and draws a row of caps on a dark belt. Each cap has a square of 160 px. */
-function drawCaps({ colours, n }: { colours: string[]; n: number }): string {
-  const size = { width: 160 * colours.length, height: 160 }
-  const canvas = Object.assign(document.createElement('canvas'), size)
-  const context = canvas.getContext('2d')!
-  context.fillStyle = '#23272d'
-  context.fillRect(0, 0, size.width, size.height)
-  for (const [i, colour] of colours.entries()) {
-    const x = 160 * i + 80 + 4 * Math.sin(2.3 * n)
-    const y = 80 + 4 * Math.sin(3.7 * n)
-    for (const [radius, fill] of [
-      [50, colour],
-      [32, '#fff3'],
-    ] as const) {
-      context.fillStyle = fill
-      context.beginPath()
-      context.arc(x, y, radius, 0, 7)
-      context.fill()
-    }
-  }
-  return canvas.toDataURL().split(',')[1]
-}
-
-async function render(page: Page, file: string, colours: string[], n: number): Promise<string> {
-  mkdirSync(dirname(file), { recursive: true })
-  writeFileSync(file, await page.evaluate(drawCaps, { colours, n }), 'base64')
-  return file
-}
-
-/** Teaches the product "caps". Its classes Blue (1) and Red (2) pass, and Yellow (3) fails. */
-async function teachCaps(node: AssayNode, page: Page): Promise<void> {
-  for (const [name, colour] of Object.entries({ Blue: blue, Red: red, Yellow: yellow })) {
-    for (let n = 0; n < 6; n++) {
-      await render(page, node.path('caps', name, `${name}-${n}.png`), [colour], n)
-    }
-  }
-  const flags = ['--name=caps', '--classes', '--pass=Blue,Red', '--release', '--reason=test']
-  await node.cli(['teach', ...flags, node.path('caps')])
-  await node.waitUntilReady()
-}
 
 const chooser = (page: Page) => page.getByRole('group', { name: 'Which class is it?' })
 
@@ -67,7 +23,7 @@ test('an operator gives an unsure part its class with one key', async ({ node, p
   test.slow()
   await teachCaps(node, page)
   for (const n of [1, 2, 3]) {
-    const file = await render(page, node.path(`odd-${n}.png`), [green], n)
+    const file = await renderCaps(page, node.path(`odd-${n}.png`), ['Green'], n)
     await node.stream([file], { recipe: 'caps' })
   }
   await node.waitForImages()
@@ -77,11 +33,41 @@ test('an operator gives an unsure part its class with one key', async ({ node, p
     await review.waitUntilDecidable()
     await expect(chooser(page)).toContainText(/no example of|more than one class/)
     await expect(chooser(page).getByRole('button').first()).toContainText('Likeliest')
-    for (const name of [/^R Blue Passes/, /^T Red Passes/, /^1 Yellow Fails/]) {
+    for (const name of [/^R Blue Pass/, /^T Red Pass/, /^1 Yellow Fail/]) {
       const example = chooser(page).getByRole('button', { name }).locator('img')
       await expect(example).not.toHaveJSProperty('naturalWidth', 0)
     }
     await audit(review, 'give-class')
+  })
+
+  await test.step('everything else lies behind one button', async () => {
+    const others = review.button('F False call').or(review.details).or(page.getByRole('toolbar'))
+    await expect(others).toHaveCount(0)
+    await review.button('More').click()
+    await expect(others).toHaveCount(3)
+    await audit(review, 'give-class-more')
+    await review.button('More').click()
+  })
+
+  await test.step('a warning stays in sight, and so do twenty classes', async () => {
+    const further = Array.from({ length: 16 }, (_, i) => ({ name: `Kind ${i}`, number: 5 + i }))
+    await page.route('**/v1/parts?*', (route) => route.abort())
+    await page.route('**/v1/recipes**', async (route) => {
+      const json = JSON.parse(await (await route.fetch()).text(), (key, value) =>
+        key === 'sort' ? [...value, ...further] : value,
+      )
+      await route.fulfill({ json })
+    })
+    await page.reload()
+    await expect(review.details).toHaveText(/^The other runs of this part could not be loaded/)
+    const buttons = chooser(page).getByRole('button')
+    await expect(buttons).toHaveCount(21)
+    for (const it of await buttons.all()) await expect(it).toBeInViewport({ ratio: 1 })
+    expect((await review.imagePane.boundingBox())!.height).toBeGreaterThan(400)
+    await audit(review, 'give-class-many')
+    await page.unrouteAll({ behavior: 'ignoreErrors' })
+    await page.reload()
+    await expect(buttons).toHaveCount(5)
   })
 
   const decide = async (key: string) => {
@@ -92,8 +78,16 @@ test('an operator gives an unsure part its class with one key', async ({ node, p
     return outcome(node, serial)
   }
   expect(await decide('t')).toEqual(['VERDICT_PASS', 'FALSE_CALL Red 2'])
-  expect(await decide('1')).toEqual(['VERDICT_FAIL', 'REAL Yellow 3'])
+  expect(await decide('1')).toEqual(['VERDICT_FAIL', 'REAL Yellow 4'])
   expect(await decide('v')).toEqual(['VERDICT_FAIL', 'REAL no_class 0'])
+
+  await test.step('the station shows the given classes', async () => {
+    await review.navigate('run/line-1/station-1')
+    const screen = page.getByRole('region', { name: 'Run screen' })
+    await expect(screen.getByRole('link')).toHaveText([/^None of the classes/, /^Yellow/])
+    await expect(screen.getByRole('group', { name: 'Class' })).toContainText('None of the classes')
+    await expect(screen).not.toContainText('Unsure')
+  })
 
   await test.step('only a class that an engineer has confirmed is taught', async () => {
     const taught = async () => {
@@ -113,29 +107,10 @@ test('an operator gives an unsure part its class with one key', async ({ node, p
   })
 })
 
-const looseCaps = `name: loose
-budget: 10m
-image: {size: [640, 160]}
-tools:
-  find: {count: {find_only: true, object: bright, min_contrast: 25, min_area_px: 1000}}
-  kind:
-    model: caps
-    sort:
-      - {name: Blue, number: 1, pass: true}
-      - {name: Red, number: 2, pass: true}
-      - {name: Yellow, number: 3}
-regions:
-  - {name: belt, tool: find, box: [0, 0, 640, 160]}
-  - {name: cap, tool: kind, each: {of: belt, max: 8, size_px: [160, 160]}}
-`
-
 test('a decision concerns one of the flagged objects', async ({ node, page, review }) => {
   test.slow()
-  await teachCaps(node, page)
-  writeFileSync(node.path('loose.yaml'), looseCaps)
-  await node.cli(['recipes', 'apply', '--reason=test', node.path('loose.yaml')])
-  await node.waitUntilReady()
-  const file = await render(page, node.path('tray.png'), [blue, green, red, yellow], 0)
+  await teachLooseCaps(node, page)
+  const file = await renderCaps(page, node.path('tray.png'), ['Blue', 'Green', 'Red', 'Yellow'])
   await node.stream([file], { recipe: 'loose' })
   await node.waitForImages()
   await review.open(node)
@@ -149,6 +124,9 @@ test('a decision concerns one of the flagged objects', async ({ node, page, revi
   await review.press('ArrowRight')
   await expect(selected).toContainText('Object 2')
   await review.screenshot('give-class-objects')
+  await review.button('More').click()
+  await expect(review.details).toBeVisible()
+  await expect(page.getByRole('figure'), 'no template').toHaveCount(1)
 
   // The unsure object gets a class that passes, and the other flagged object still stops the frame.
   await review.press('r')

@@ -181,7 +181,7 @@ test.describe('with a taught product', () => {
     await test.step('the run screen shows the last part', async () => {
       await expect(screen).toContainText('Total10')
       await expect(screen.getByRole('link')).not.toHaveCount(0)
-      await expect(answer).toHaveText('NG')
+      await expect(answer).toHaveText('Review')
       await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded()
       await auditConsole(review, 'jobs-station', { quick: true })
       await link(page, 'Run screen').click()
@@ -189,17 +189,17 @@ test.describe('with a taught product', () => {
       await expect(screen.getByAltText('The last image')).toBeVisible()
       await auditConsole(review, 'jobs-run-ng')
       await send(filesIn(node.path('taught')).slice(0, 1))
-      await expect(answer).toHaveText('OK')
+      await expect(answer).toHaveText('Pass')
       await audit(review, 'jobs-run-ok')
       await page.route('**/last-part?*', () => {}) // a pulled cable
-      await expect(screen).toContainText('FAULTThe node does not answer.')
+      await expect(screen).toContainText('ErrorThe node does not answer.')
       await audit(review, 'jobs-run-fault')
       await page.unrouteAll()
       await page.setViewportSize({ width: 1280, height: 800 })
     })
 
     await test.step('a mark shows the defects that rose', async () => {
-      await review.navigate('line?by=lot')
+      await review.navigate('line?tab=details&by=lot')
       await expect(page.getByRole('button', { name: /Release: cover/ })).toBeVisible()
       await expect(page.getByRole('button', { name: /Camera settings · top · top/ })).toBeVisible()
       await auditConsole(review, 'jobs-line', { findFaults: axeViolations })
@@ -228,13 +228,13 @@ test.describe('with a taught product', () => {
 
     await test.step('a click right after choosing a line stays there', async () => {
       await node.stream(good(node).slice(0, 1), { line: 'L2', recipe: 'cover' })
-      await review.navigate('line')
+      await review.navigate('line?tab=details')
       const lines = page.getByRole('combobox', { name: 'Line' })
       await expect(lines).toHaveValue('L1')
       await page.route('**/v1/stats?*', () => {})
       await lines.selectOption('L2')
       await review.button(/lot$/i).click()
-      await expect(page).toHaveURL(/line=L2&by=lot/)
+      await expect(page).toHaveURL(/line=L2&tab=details&by=lot/)
       await page.unrouteAll()
     })
 

@@ -88,7 +88,12 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await node.stream(good, flags)
     await review.open(node, { hash: 'line' })
     await expect(losses).toContainText('0 of 5 parts')
+    await review.button('Details').click()
     await expect(review.button('By 15 min')).toHaveAttribute('aria-pressed', 'true')
+    // Five parts are too few for a control chart.
+    await expect(review.section('Measured values').getByRole('row').nth(1)).toBeVisible()
+    await expect(page.getByRole('figure').or(page.getByText('p-chart'))).toHaveCount(0)
+    await review.button('Overview').click()
   })
 
   await test.step('after dark images, the page offers the alarms', async () => {
@@ -128,9 +133,10 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await expect(losses).not.toContainText('darker')
     await node.stream(await draw('dim', { count: 12, filter: 'brightness(0.73)' }), flags)
     await expect(losses).toContainText('27 % darker')
-    await expect(page.getByRole('button', { name: /Light changed/ })).toBeVisible()
     await expectReasons(43)
     await audit(review, 'losses', axeViolations)
+    await review.button('Details').click()
+    await expect(page.getByRole('button', { name: /Light changed/ })).toBeVisible()
   })
 
   await test.step('the lot report has the same reasons', async () => {

@@ -151,7 +151,7 @@ test('a GS1 code gives the serial that was freed', async ({ node, page, review }
   })
 
   await test.step('a folder has no budget', async () => {
-    await review.navigate('line?line=samples')
+    await review.navigate('line?line=samples&tab=details')
     const station = page.locator('.line-stations')
     await expect(station).toContainText(/99.*\d m?s/)
     await expect(station).not.toContainText('budget')

@@ -1,11 +1,12 @@
 // The size of a newcomer's first hour: the controls and the words on four screens, and the clicks of three jobs.
-import { writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import type { Page } from '@playwright/test'
 import { renderCaps, renderExamples, teachLooseCaps } from './support/caps.ts'
 import { long } from './support/collection.ts'
-import { expectVerdict, panel, placeOf, tryFiles } from './support/editor.ts'
+import { expectVerdict, panel, placeOf } from './support/editor.ts'
 import { expect, test } from './support/fixtures.ts'
-import { beginProduct, Journey, saveAndRelease } from './support/journey.ts'
+import { chooseCheck, Journey, saveAndRelease } from './support/journey.ts'
 import type { AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { unbrokenShift } from './support/shift.ts'
@@ -49,15 +50,22 @@ async function countClicks(node: AssayNode, job: Journey, name: keyof typeof bef
   now.clicks[name] = await job.endJob(name, before.clicks[name] + 1)
 }
 
+/** The folder's first good image becomes the template. Only a folder with subfolders also names the product. */
+async function beginWithFolder(page: Page, folder: string, check: RegExp) {
+  await page.getByLabel('Folder of good parts').setInputFiles(folder)
+  await chooseCheck(page, check)
+}
+
 test('a surface', async ({ node, page, review }) => {
   test.slow()
   await node.cli(['render', '--covers', 'covers'])
-  const [first, ...others] = filesIn(node.path('covers/good')).slice(0, 10)
+  for (const file of filesIn(node.path('covers/good')).slice(0, 10)) {
+    cpSync(file, node.path('cover', basename(file)))
+  }
   const job = await Journey.start(page, node.url)
-  await beginProduct(page, 'cover', first, /^Surface/)
-  await expect(page.getByText('1 of 1 chosen')).toBeVisible()
-  await page.getByLabel('Images of good parts').setInputFiles(others)
-  await expect(page.getByText('10 of 10 chosen')).toBeVisible()
+  await page.getByLabel('Product name').fill('cover')
+  await beginWithFolder(page, node.path('cover'), /^Surface/)
+  await expect(page.getByText('10 good, 0 bad')).toBeVisible()
   await review.button('Teach').click()
   await expect(review.button('Create product')).toBeEnabled(long)
   await submit(review, 'Create product')
@@ -77,31 +85,29 @@ function drawBottle(level: number): string {
   return image.toDataURL().split(',')[1]
 }
 
-async function renderBottle(page: Page, node: AssayNode, level: number): Promise<string> {
-  const file = node.path(`bottle-${level}.png`)
-  writeFileSync(file, await page.evaluate(drawBottle, level), 'base64')
-  return file
+/** Writes seven good bottles into the folder `bottle`, and returns the first. */
+async function renderBottles(page: Page, node: AssayNode): Promise<string> {
+  mkdirSync(node.path('bottle'))
+  for (const [n, level] of [120, 117, 118, 119, 121, 122, 123].entries()) {
+    writeFileSync(node.path(`bottle/${n}.png`), await page.evaluate(drawBottle, level), 'base64')
+  }
+  return node.path('bottle/0.png')
 }
 
-test('a level with limits, and its two screens', async ({ node, page, review }) => {
+async function dragLevel(review: ReviewPage) {
+  const { page } = review
   const size = [320, 240]
-  const [first, ...others] = await Promise.all(
-    [120, 117, 118, 119, 121, 122, 123].map((level) => renderBottle(page, node, level)),
-  )
-  const job = await Journey.start(page, node.url)
-  await page.getByRole('textbox', { name: 'Product name' }).fill('bottle')
-  await page.getByLabel('Image of a good part', { exact: true }).setInputFiles(first)
-  await expect(review.button(/^Surface/)).toBeEnabled()
-  await countScreen(review, 'new product')
-
-  await review.button(/^A level/).click()
   await expect(panel(page).getByText(/^Drag a box/)).toBeVisible()
   await review.drag(await placeOf(page, size, 140, 70), await placeOf(page, size, 180, 170))
   await expectVerdict(page, 'PASS')
-  await countScreen(review, 'editor')
+}
 
-  await tryFiles(page, others)
-  await review.button('Label as good').click()
+test('a level with limits', async ({ node, page, review }) => {
+  await renderBottles(page, node)
+  const job = await Journey.start(page, node.url)
+  await page.getByLabel('Product name').fill('bottle')
+  await beginWithFolder(page, node.path('bottle'), /^A level/)
+  await dragLevel(review)
   await review.button('Set limits').click()
   await review.button('Use these limits').click(long)
   await saveAndRelease(page)
@@ -112,15 +118,25 @@ test('a classifier', async ({ node, page, review }) => {
   test.slow()
   await renderExamples(node, page, { good: 'Blue', red: 'Red', yellow: 'Yellow' })
   const job = await Journey.start(page, node.url)
-  await beginProduct(page, 'caps', filesIn(node.path('caps/good'))[0], /^Which kind/)
+  await beginWithFolder(page, node.path('caps'), /^Which kind/)
   await review.button('Use the whole image').click()
-  await review.button('Classes and examples').click()
-  await review.dialog.locator('input[webkitdirectory]').setInputFiles(node.path('caps'))
   await review.button('Teach').click()
   await expect(page.getByRole('table', { name: 'Confusion matrix' })).toBeVisible(long)
   await review.button('Done').click()
   await saveAndRelease(page)
   await countClicks(node, job, 'classifier')
+})
+
+test('a new product with one image, and its first level', async ({ node, page, review }) => {
+  const first = await renderBottles(page, node)
+  await Journey.start(page, node.url)
+  await page.getByRole('textbox', { name: 'Product name' }).fill('bottle')
+  await page.getByLabel('Images of good parts', { exact: true }).setInputFiles(first)
+  await expect(review.button(/^Is it damaged/)).toBeEnabled()
+  await countScreen(review, 'new product')
+  await chooseCheck(page, /^A level/)
+  await dragLevel(review)
+  await countScreen(review, 'editor')
 })
 
 test.describe(() => {

@@ -18,7 +18,7 @@ const stations = ['aoi', 'aoi-2']
 // The screenshots show a longer and better shift.
 const { lots, boardsPerBatch, goodPercent } = screenshotDir
   ? { lots: 7, boardsPerBatch: 12, goodPercent: 88 }
-  : { lots: 2, boardsPerBatch: 2, goodPercent: 25 }
+  : { lots: 3, boardsPerBatch: 2, goodPercent: 25 }
 
 /** The full hour in the plant's time zone, UTC+05:30, so many hours from now. */
 function plantHour(offset: number): string {
@@ -82,19 +82,22 @@ test('every card is filled and accessible, in both languages and themes', async 
   page,
   review,
 }) => {
-  await expect(stationCards(page).getByRole('img', { name: 'Last image' })).toHaveCount(2)
-  await expect(review.section('First-pass yield').getByRole('link')).toHaveCount(lots)
-  await expect(controlChart(review).getByRole('link')).toHaveCount(lots)
-  await expect(realCounts(review).first()).toBeVisible()
-  await expect(defectMap(review).locator('img')).toBeVisible()
-  await page.waitForFunction(() => [...document.images].every((image) => image.naturalWidth > 0))
-
   const period = new RegExp(`${shifts[0]} – .* ${shifts[1]} \\(UTC\\+05:30\\)`)
-  await audit(review, 'line', async () => {
+  const findFaults = async () => {
     await expect(page.getByRole('main')).toContainText(period)
     // The marks of a chart cannot be as large as a finger.
     return (await allFaults(page)).filter((fault) => !fault.startsWith('too small'))
-  })
+  }
+  await expect(review.section('First-pass yield').getByRole('link')).toHaveCount(lots)
+  await expect(realCounts(review).first()).toBeVisible()
+  await audit(review, 'line', findFaults)
+
+  await review.button('Details').click()
+  await expect(stationCards(page).getByRole('img', { name: 'Last image' })).toHaveCount(2)
+  await expect(controlChart(review).getByRole('link')).toHaveCount(lots)
+  await expect(defectMap(review).locator('img')).toBeVisible()
+  await page.waitForFunction(() => [...document.images].every((image) => image.naturalWidth > 0))
+  await audit(review, 'line-details', findFaults)
 })
 
 const figureLinks: Record<string, (review: ReviewPage) => Locator> = {
@@ -105,13 +108,17 @@ const figureLinks: Record<string, (review: ReviewPage) => Locator> = {
 
 for (const [name, links] of Object.entries(figureLinks)) {
   test(`${name} links to its images`, async ({ review }) => {
+    if (links !== realCounts) await review.button('Details').click()
     await links(review).first().click()
     const cards = review.button(/^DEMO-\d+$/)
     await expect(cards.locator('img').first()).toBeVisible()
   })
 }
 
-test('the line view fits a tablet, and prints on one sheet, black on white', async ({ page }) => {
+test('the line view fits a tablet, and prints on one sheet, black on white', async ({
+  page,
+  review,
+}) => {
   await page.setViewportSize({ width: 820, height: 1180 })
   const main = page.getByRole('main')
   const totals = yieldTotal(page).locator('..')
@@ -120,21 +127,28 @@ test('the line view fits a tablet, and prints on one sheet, black on white', asy
     boxes.evaluateAll((all) =>
       all.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.textContent),
     )
-  await expect.poll(overflowing).toEqual([])
 
-  await page.emulateMedia({ media: 'print' })
-  await expect(page.getByRole('heading', { level: 1 })).toHaveCSS('color', 'rgb(0, 0, 0)')
-  await expect(page.getByRole('button')).toHaveCount(0)
-  const pdf = (await page.pdf({ format: 'A4' })).toString('latin1')
-  expect(pdf.match(/\/Type \/Page\b/g)).toHaveLength(1)
+  for (const tab of ['Overview', 'Details']) {
+    await review.button(tab).click()
+    await expect(review.button(tab)).toHaveAttribute('aria-pressed', 'true')
+    await expect.poll(overflowing).toEqual([])
+    await page.emulateMedia({ media: 'print' })
+    await expect(page.getByRole('heading', { level: 1 })).toHaveCSS('color', 'rgb(0, 0, 0)')
+    await expect(page.getByRole('button')).toHaveCount(0)
+    const pdf = (await page.pdf({ format: 'A4' })).toString('latin1')
+    expect(pdf.match(/\/Type \/Page\b/g), tab).toHaveLength(1)
+    await page.emulateMedia({ media: 'screen' })
+  }
 })
 
 test('the next shift is empty, and is compared with this one', async ({ node, page, review }) => {
   const { to } = await node.get<Stats>('v1/stats')
   await review.navigate(`line?at=${to}`)
-  await expect(stationCards(page).first()).toContainText('No parts in this period.')
   await expect(yieldTotal(page)).toHaveText(/–.*Previous shift: \d+\.\d %/)
+  await review.button('Details').click()
+  await expect(stationCards(page).first()).toContainText('No parts in this period.')
 
+  await review.button('Overview').click()
   await review.button('Earlier').click()
   await expect(pareto(review)).toBeVisible()
 })
@@ -143,13 +157,14 @@ test('figures that could not be refreshed are marked as old', async ({ page, rev
   await page.route('**/v1/stats?*', (route) =>
     route.fulfill({ status: 503, json: { message: 'away' } }),
   )
+  await review.button('Details').click()
   await review.button('By hour').click()
   await expect(page.getByText('The figures are not up to date: away')).toBeVisible()
 })
 
 test("any time range can be chosen, on the plant's clock", async ({ page, review }) => {
   const total = (await yieldTotal(page).locator('b').textContent())!
-  await review.button('Range').click()
+  await page.getByLabel('Time range').selectOption('Choose a range…')
   await review.dialog.getByLabel('From').fill('2020-02-03T07:10')
   await review.dialog.getByLabel('Until').fill('2020-02-03T07:00')
   await expect(review.button('Apply')).toBeDisabled()
@@ -163,6 +178,7 @@ test("any time range can be chosen, on the plant's clock", async ({ page, review
 
   await review.navigate('line?from=2020-02-03T07:00&by=day')
   await expect(yieldTotal(page).locator('b')).toHaveText(total)
+  await review.button('Details').click()
   await expect(review.section('First-pass yield').locator('.line-bar').first()).toHaveCSS(
     'bottom',
     '0px',

@@ -47,7 +47,7 @@ const rules: Record<Language, Record<string, RegExp>> = {
     'say consumer': /receiver/i,
     'say log in, and admin': /sign(ed)? in|administrator/i,
     'words that a newcomer does not understand': /held.out|first runs|weakest step/i,
-    'say fail, NG, bad or eject': /\breject(s|ed|ing|ion)?\b/i,
+    'say fail, bad or eject': /\breject(s|ed|ing|ion)?\b/i,
     'say challenge part, and challenge': /master (part|check)|checks? with challenge/i,
     'the gate blocks a draft': /gate (has )?(refus|h[eo]ld)/i,
     'only a part is held': /(entry|file|folder|set|node) (that )?holds/i,
@@ -63,7 +63,7 @@ const rules: Record<Language, Record<string, RegExp>> = {
     'say 您': /你/,
     'say 模板': /参考图|标准图/,
     'say 采集程序': /相机代理/,
-    'say 不合格, NG or 不良': /拒收|误拒/,
+    'say 不合格 or 不良': /拒收|误拒/,
   },
 }
 
@@ -107,6 +107,11 @@ describe.each(folders)('%s', async (folder) => {
     )
     expect(faults).toEqual([])
   })
+})
+
+test('NG names only a signal to a PLC or a lamp', () => {
+  const withNG = files.filter((file) => /\b(en|zh)\.ts$/.test(file) && /\bNG\b/.test(read(file)))
+  expect(withNG.map(dirname)).toEqual(['console/stations/i18n', 'console/stations/i18n'])
 })
 
 test('only a recipe calls a part a board', () => {

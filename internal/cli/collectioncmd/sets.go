@@ -37,7 +37,7 @@ func listCommand(a *cli.App) *cobra.Command {
 		Long: "List the test sets, with the numbers of their good and bad images. A product's collection is the set\n" +
 			"that has the product's name.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay collection list cups",
-		Args: cli.Args(0, 1, "at most a recipe"),
+		Args:    cli.Args(0, 1, "at most a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req := &assayv1.ListTestSetsRequest{Recipe: strings.Join(args, "")}
 			return cli.Call(a, cmd, "list test sets", assayv1.NewTestSetServiceClient,

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Page } from '@playwright/test'
+import type { GetTestSetResponse } from '../../src/wire.gen.ts'
 import type { AssayNode } from './node.ts'
 
 export const colours = {
@@ -82,9 +83,21 @@ regions:
 
 /** Releases the product "loose", which sorts each of up to four caps. Like a product from the editor, it has a template. */
 export async function teachLooseCaps(node: AssayNode, page: Page): Promise<void> {
-  await teachCaps(node, page)
-  await renderCaps(page, node.path('belt', 'part.png'), ['Blue', null, 'Red', 'White'])
+  const classes: Colour[] = ['Blue', 'Red', 'White', 'Yellow']
+  for (let n = 0; n < 6; n++) await renderCaps(page, node.path(`rows/good/${n}.png`), classes, n)
+  await renderCaps(page, node.path('belt/part.png'), ['Blue', null, 'Red', 'White'])
   writeFileSync(node.path('loose.yaml'), looseCaps)
-  await node.cli(['recipes', 'apply', '--reason=test', node.path('loose.yaml')])
+  await node.cli(['collection', 'add', 'loose', 'rows', '--use=teaching'])
+  const { items } = await node.get<GetTestSetResponse>('v1/testsets/loose')
+  const objectClasses = classes.map((_, i) => ({
+    region: 'cap',
+    box: { x1: 160 * i + 30, y1: 30, x2: 160 * i + 130, y2: 130 },
+    number: i + 1,
+  }))
+  for (const { id } of items) {
+    const update = { items: [id], yaml: looseCaps, objectClasses, by: 'test' }
+    await node.post('v1/testsets/loose/items/update', update)
+  }
+  await node.cli(['teach', '--recipe=loose.yaml', '--release', '--reason=test'])
   await node.waitUntilReady()
 }

@@ -39,8 +39,15 @@ import { RegionList, ValueBars } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
 import { formatExpected } from './values.ts'
 
+interface Props {
+  item: ReviewItem
+  defectIndex: number
+  /** Shows only the warnings. Without any, the panel gives its room to the image. */
+  isBrief: boolean
+}
+
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
-export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
+export function DetailsPanel({ item, defectIndex, isBrief }: Props) {
   const { t, store } = useApp()
   const defect = item.defects.at(defectIndex)
   const cause = causeOf(item.result)
@@ -71,18 +78,24 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
           <CauseText cause={cause} />
         </p>
       )}
-      {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
+      {defect && !isBrief && <DefectSummary item={item} defect={defect} />}
+      {!defect && <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
       {item.mismatched && <p className="hint">{t.mismatched}</p>}
       {isUnmeasured && <p className="hint">{t.unmeasured}</p>}
-      <Repairs key={item.id} item={item} />
+      <LightingWarning key={`light ${item.id}`} result={item.result} />
+      <Repairs key={item.id} item={item} isBrief={isBrief} />
       {needsWholeDecision && !isUnmeasured && <StatusHint>{t.stillOpen}</StatusHint>}
-      <PartSection result={item.result} />
-      <CollectButton key={`collect ${item.id}`} item={item} />
-      <RegionList item={item} />
-      <VerdictSection item={item} />
-      <Comparisons item={item} box={defect?.box} />
-      <DispositionList item={item} dispositions={activeDispositions(item.dispositions)} />
+      {!isBrief && (
+        <>
+          <PartSection result={item.result} />
+          <CollectButton key={`collect ${item.id}`} item={item} />
+          <RegionList item={item} />
+          <VerdictSection item={item} />
+          <Comparisons item={item} box={defect?.box} />
+          <DispositionList item={item} dispositions={activeDispositions(item.dispositions)} />
+        </>
+      )}
     </aside>
   )
 }
@@ -205,7 +218,6 @@ function VerdictSection({ item }: { item: ReviewItem }) {
     <section>
       <h2>{t.verdictReason(t.verdicts[verdict])}</h2>
       <p>{explainVerdict(item, t, (kind, tool) => classLabel(item, kind, tool))}</p>
-      <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[
           [

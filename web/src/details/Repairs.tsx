@@ -44,12 +44,12 @@ function usePartState({ result }: ReviewItem): {
 }
 
 /** Needs the item's id as its key, so that neither the state nor an open form passes to another part. */
-export function Repairs({ item }: { item: ReviewItem }) {
+export function Repairs({ item, isBrief }: { item: ReviewItem; isBrief: boolean }) {
   const { t, snapshot, store, canDecide, operator } = useApp()
   const { state, failed, reload } = usePartState(item)
   const [recording, setRecording] = useState(false)
   const { otherFinding, awaitsRun, repairs = [] } = state ?? {}
-  const canRecord = canDecide && state?.repairable
+  const canRecord = canDecide && state?.repairable && !isBrief
   const close = () => {
     setRecording(false)
     reload() // also after an error: the node may have recorded the repair, and its answer was lost

@@ -28,7 +28,8 @@ export type PlainCommand =
 
 export type Command =
   | { type: PlainCommand }
-  | { type: 'selectDefect' | 'chooseClass' | 'choosePassingClass'; number: number }
+  | { type: 'selectDefect' | 'chooseClass'; number: number }
+  | { type: 'choosePassingClass'; key: string }
   | { type: 'stepDefect' | 'stepItem' | 'zoom'; by: 1 | -1 }
 
 export type Key = Pick<
@@ -52,10 +53,11 @@ export const imeKeyCode = 229
  * are the free letters that have the same place on English, German and French keyboards.
  */
 export const passingClassKeys = ['R', 'T', 'I', 'O', 'P', 'G', 'J', 'K']
+export const digitKeys = [...'123456789']
 
 const unshiftedKeys: Record<string, Command> = {
   ...Object.fromEntries(
-    passingClassKeys.map((key, i) => [`Key${key}`, { type: 'choosePassingClass', number: i + 1 }]),
+    passingClassKeys.map((key) => [`Key${key}`, { type: 'choosePassingClass', key }]),
   ),
   KeyV: { type: 'noClass' },
   KeyF: { type: 'false_call' },

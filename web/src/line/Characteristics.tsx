@@ -16,7 +16,7 @@ import { PlainTable } from './PlainTable.tsx'
 const pollInterval = 30_000
 const indices = { cp: 'Cp', cpk: 'Cpk', pp: 'Pp', ppk: 'Ppk' } as const
 const capableFrom = 1.33
-/** The node gives no capability for fewer values. */
+/** The node gives no capability for fewer values, and their control limits would mean little. */
 const minForCapability = 20
 
 const hasLimits = ({ value }: Characteristic) => (value!.min ?? value!.max) !== undefined
@@ -62,44 +62,32 @@ export function Characteristics({ data }: { data: LineData }) {
   if (!chosen && !error) return null
   const names = all.some(isDimension) ? (Object.keys(indices) as (keyof typeof indices)[]) : []
   return (
-    <section className="line-card line-control" aria-label={text.title}>
+    <section className="line-card line-wide" aria-label={text.title}>
       <h2>{text.title}</h2>
       {error && <p className="line-note">{t.statistics.stale(error)}</p>}
-      {chosen && <Charts of={chosen} />}
+      {chosen && chosen.count >= minForCapability && <Charts of={chosen} />}
       <div className="line-values">
-        <table>
-          <thead>
-            <tr>
-              {[
-                text.value,
-                text.count,
-                text.outside,
-                text.mean,
-                ...names.map((name) => indices[name]),
-              ].map((title) => (
-                <th key={title}>{title}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {all.map((c) => (
-              <tr key={keyOf(c)}>
-                <td>
-                  <button aria-pressed={c === chosen} onClick={() => setChosenKey(keyOf(c))}>
-                    <b>{nameOf(c, t)}</b> {formatLimits(c.value!, t)}
-                    <small>{placeOf(c)}</small>
-                  </button>
-                </td>
-                <td>{c.count}</td>
-                <td className={c.outside ? 'line-poor' : ''}>{hasLimits(c) ? c.outside : '–'}</td>
-                <td>{meanOf(c)}</td>
-                {names.map((name) => (
-                  <td key={name}>{isDimension(c) && <Index value={c[name]} />}</td>
-                ))}
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <PlainTable
+          titles={[
+            text.value,
+            text.count,
+            text.outside,
+            text.mean,
+            ...names.map((it) => indices[it]),
+          ]}
+          rows={all.map((c) => [
+            <button key="name" aria-pressed={c === chosen} onClick={() => setChosenKey(keyOf(c))}>
+              <b>{nameOf(c, t)}</b> {formatLimits(c.value!, t)}
+              <small>{placeOf(c)}</small>
+            </button>,
+            c.count,
+            <span key="outside" className={c.outside ? 'line-poor' : ''}>
+              {hasLimits(c) ? c.outside : '–'}
+            </span>,
+            meanOf(c),
+            ...names.map((name) => isDimension(c) && <Index key={name} value={c[name]} />),
+          ])}
+        />
       </div>
     </section>
   )

@@ -16,6 +16,7 @@ import type { LineEvent, StatsGroup } from '../wire.gen.ts'
 
 /** A week's hours fit. */
 const maxSamples = 170
+const maxLabels = 8
 
 /** An axis of shares with round ticks. */
 function shareAxis(values: number[]) {
@@ -43,24 +44,13 @@ interface PlotProps {
   scale: ReturnType<typeof shareAxis>
   centre: number
   filter?: Params
-  maxLabels: number
   describe(group: StatsGroup): string
   draw(group: StatsGroup): ReactNode
   children?: ReactNode
 }
 
 /** One column for each sample, which links to its images. */
-function Plot({
-  data,
-  samples,
-  scale,
-  centre,
-  filter,
-  maxLabels,
-  describe,
-  draw,
-  children,
-}: PlotProps) {
+function Plot({ data, samples, scale, centre, filter, describe, draw, children }: PlotProps) {
   const { t } = useApp()
   const byLot = data.by === 'lot'
   const every = Math.ceil(samples.length / maxLabels)
@@ -114,7 +104,7 @@ export function YieldChart({ data }: { data: LineData }) {
   const scale = shareAxis([0, 1])
   const [opened, setOpened] = useState<LineEvent[]>()
   return (
-    <section className="line-card">
+    <section className="line-card line-wide">
       <div className="line-row">
         <h2>{t.statistics.firstPass}</h2>
         <span>
@@ -124,7 +114,6 @@ export function YieldChart({ data }: { data: LineData }) {
       </div>
       <Plot
         {...{ data, samples, scale, centre }}
-        maxLabels={data.by.endsWith('hour') ? 4 : 6}
         describe={describe}
         draw={(group) => (
           <i
@@ -170,7 +159,7 @@ export function ControlChart({ data }: { data: LineData }) {
     ].join(', ')
   }
   return (
-    <section className="line-card line-control">
+    <section className="line-card line-wide">
       <div className="line-row">
         <h2>{t.statistics.control}</h2>
         <span>
@@ -180,7 +169,6 @@ export function ControlChart({ data }: { data: LineData }) {
       </div>
       <Plot
         {...{ data, samples, scale, centre, describe }}
-        maxLabels={12}
         filter={{ verdict: 'FAIL' }}
         draw={(group) => (
           <>

@@ -107,6 +107,9 @@ function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
   return similar && previewURL(similar.id, 512)
 }
 
+/** Fewer defects form no pattern. */
+const minMapped = 5
+
 export function DefectMap({ data }: { data: LineData }) {
   const { t } = useApp()
   const [selectedImage, setSelectedImage] = useState('')
@@ -117,16 +120,7 @@ export function DefectMap({ data }: { data: LineData }) {
     locationsByImage.find(([image]) => image === selectedImage) ?? locationsByImage[0] ?? []
   // Another product may have another name for the same class.
   const name = useClassLabel(data.recipes.filter((it) => groups && it === recipeOf(groups[0])))
-  if (!groups) {
-    return (
-      <section className="line-card">
-        <h2>{t.statistics.map}</h2>
-        <p className="muted">
-          {t.statistics[data.locations.length > 0 ? 'noPlaces' : 'noDefects']}
-        </p>
-      </section>
-    )
-  }
+  if (!groups || locations.reduce((sum, it) => sum + defectCount(it), 0) < minMapped) return null
   const src = backgroundURL(data, groups[0])
   const images = locationsByImage.toSorted(([a], [b]) => a.localeCompare(b))
   const spots = groups.map((group) => {

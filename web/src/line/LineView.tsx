@@ -1,24 +1,27 @@
-import { CalendarRange, ChevronLeft, ChevronRight, FileText, Printer } from 'lucide-react'
-import { useState } from 'react'
+import { ChevronLeft, ChevronRight, FileText, Printer } from 'lucide-react'
+import { lazy, Suspense, useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { href, navigate, parseRoute, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
 import { lightCodes, Warnings } from '../problems/Warnings.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { AlarmOffer } from './AlarmOffer.tsx'
-import { loadLine, moveRange, periods, type LineData } from './api.ts'
+import { distinct, hasTrend, loadLine, moveRange, periods, type LineData } from './api.ts'
 import { Characteristics } from './Characteristics.tsx'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
 import { formatDateAndClock, isOver } from './format.ts'
 import { Losses } from './Losses.tsx'
 import { LostParts } from './LostParts.tsx'
-import { LotDialog, LotReport } from './LotReport.tsx'
 import { PartClasses } from './PartClasses.tsx'
 import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
 import { Totals } from './Totals.tsx'
 import './style.css'
+
+// An operator's page rarely needs the lot report, so it is loaded on demand.
+const LotReport = lazy(async () => ({ default: (await import('./LotReport.tsx')).LotReport }))
+const LotDialog = lazy(async () => ({ default: (await import('./LotReport.tsx')).LotDialog }))
 
 /** The pause between two refreshes, longer where one costs more. Milliseconds. */
 const pollInterval = ({ period, from }: Params) => {
@@ -27,7 +30,7 @@ const pollInterval = ({ period, from }: Params) => {
 }
 
 /**
- * The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. With lot, it
+ * The shift leader's tab. Its parameters are line, station, tab, by, and either period and at, or from and to. With lot, it
  * is that lot's report. With reason, it lists the parts that were lost for that reason.
  */
 export function LineView(props: ViewProps) {
@@ -35,14 +38,17 @@ export function LineView(props: ViewProps) {
   const { line, lot } = params
   if (params.reason) return <LostParts key={href('', params)} params={params} />
   return line && lot ? (
-    <LotReport key={href('', { line, lot })} {...{ line, lot }} />
+    <Suspense>
+      <LotReport key={href('', { line, lot })} {...{ line, lot }} />
+    </Suspense>
   ) : (
     <Figures {...props} />
   )
 }
 
-function Figures({ route: { params }, operator, identity }: ViewProps) {
+function Figures({ route, operator, identity }: ViewProps) {
   const { t } = useApp()
+  const { tab = '', ...params } = route.params
   const { value: data, error } = usePolled(
     () => loadLine(params),
     pollInterval(params),
@@ -59,39 +65,50 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
           {t.statistics.stale(error)}
         </p>
       )}
+      {data && <Tabs data={data} tab={tab} />}
       {data && (
-        <>
-          <div className="line-figures" inert={isOutdated}>
-            <Totals
-              figures={data.samples.total}
-              filter={data.filter}
-              recipes={data.recipes}
-              previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}
-            />
-            <Losses data={data}>
-              {!isOver(data.samples) && (
-                <Warnings
-                  line={data.filter.line}
-                  station={data.filter.station}
-                  codes={lightCodes}
-                />
-              )}
-              <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
-            </Losses>
-            <Stations data={data} />
-          </div>
-          <Groupings data={data} />
-          <div className="line-cards" inert={isOutdated}>
-            <PartClasses groups={data.partClasses} />
-            <YieldChart data={data} />
-            <Pareto data={data} />
-            <DefectMap data={data} />
-            <ControlChart data={data} />
-            <Characteristics data={data} />
-          </div>
-        </>
+        <div className="line-cards" inert={isOutdated}>
+          {tab === 'details' ? <Details data={data} /> : <Overview {...{ data, identity }} />}
+        </div>
       )}
     </main>
+  )
+}
+
+function Overview({ data, identity }: { data: LineData; identity: ViewProps['identity'] }) {
+  const { t } = useApp()
+  const { line, station } = data.filter
+  return (
+    <>
+      <Totals
+        figures={data.samples.total}
+        filter={data.filter}
+        recipes={data.recipes}
+        previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}
+      />
+      <Losses data={data}>
+        {!isOver(data.samples) && <Warnings {...{ line, station }} codes={lightCodes} />}
+        <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />
+      </Losses>
+      <Pareto data={data} />
+      {hasTrend(data) && <YieldChart data={data} />}
+    </>
+  )
+}
+
+function Details({ data }: { data: LineData }) {
+  const { t } = useApp()
+  return (
+    <>
+      <Stations data={data} />
+      <PartClasses groups={data.partClasses} />
+      <DefectMap data={data} />
+      {/* A single step is still worth showing if it has the marks of changes. */}
+      {(hasTrend(data) || data.events.length > 0) && <YieldChart data={data} />}
+      {hasTrend(data) && <ControlChart data={data} />}
+      <Characteristics data={data} />
+      {!hasTrend(data) && <p className="muted">{t.statistics.tooFew}</p>}
+    </>
   )
 }
 
@@ -99,21 +116,30 @@ function Figures({ route: { params }, operator, identity }: ViewProps) {
 const changeView = (data: LineData, change: Params) =>
   navigate('line', { line: data.filter.line, ...parseRoute(location.hash).params, ...change })
 
-/** Chooses the steps of the charts. */
-function Groupings({ data }: { data: LineData }) {
-  const { t } = useApp()
+/** The two tabs. Beside the details stands the choice of the charts' steps. */
+function Tabs({ data, tab }: { data: LineData; tab: string }) {
+  const text = useApp().t.statistics
+  const choice = (title: string, isChosen: boolean, change: Params) => (
+    <button
+      key={title}
+      className="tool-button"
+      aria-pressed={isChosen}
+      onClick={() => changeView(data, change)}
+    >
+      {title}
+    </button>
+  )
   return (
-    <div className="line-choice line-groupings">
-      {data.groupings.map((by) => (
-        <button
-          key={by}
-          className="tool-button"
-          aria-pressed={by === data.by}
-          onClick={() => changeView(data, { by })}
-        >
-          {t.statistics.by[by]}
-        </button>
-      ))}
+    <div className="line-tabs">
+      <div className="line-choice">
+        {choice(text.tabs.overview, tab !== 'details', { tab: '', by: '' })}
+        {choice(text.tabs.details, tab === 'details', { tab: 'details' })}
+      </div>
+      {tab === 'details' && (
+        <div className="line-choice">
+          {data.groupings.map((by) => choice(text.by[by], by === data.by, { by }))}
+        </div>
+      )}
     </div>
   )
 }
@@ -133,7 +159,7 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
   const [isChoosingRange, setIsChoosingRange] = useState(false)
   const range = `${formatDateAndClock(from)} – ${formatDateAndClock(to)}`
   const zone = `UTC${to.slice(19).replace('Z', '')}`
-  const stationNames = new Set([...data.stations.map(({ name }) => name), station])
+  const stationNames = distinct([...data.stations.map(({ name }) => name), station])
   return (
     <div className="line-head">
       <div className="grow">
@@ -158,22 +184,21 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
           ))}
         </select>
       )}
-      <select
-        className="button-secondary"
-        aria-label={t.statistics.station}
-        value={station ?? ''}
-        onChange={(event) => update({ station: event.target.value })}
-      >
-        <option value="">{t.statistics.allStations}</option>
-        {[...stationNames].map(
-          (name) =>
-            name && (
-              <option key={name} value={name}>
-                {name}
-              </option>
-            ),
-        )}
-      </select>
+      {(stationNames.length > 1 || station) && (
+        <select
+          className="button-secondary"
+          aria-label={t.statistics.station}
+          value={station ?? ''}
+          onChange={(event) => update({ station: event.target.value })}
+        >
+          <option value="">{t.statistics.allStations}</option>
+          {stationNames.map((name) => (
+            <option key={name} value={name}>
+              {name}
+            </option>
+          ))}
+        </select>
+      )}
       <span className="line-choice">
         <button
           className="tool-button"
@@ -183,24 +208,22 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         >
           <ChevronLeft size={17} />
         </button>
-        {periods.map((period) => (
-          <button
-            key={period}
-            className="tool-button"
-            aria-pressed={period === data.period}
-            onClick={() => update({ period, at: '', from: '', to: '', by: '' })}
-          >
-            {t.statistics.period[period]}
-          </button>
-        ))}
-        <button
-          className="tool-button"
-          aria-pressed={data.period === 'range'}
-          onClick={() => setIsChoosingRange(true)}
+        <select
+          aria-label={t.statistics.range}
+          value={data.period}
+          onChange={({ target: { value } }) =>
+            value
+              ? update({ period: value, at: '', from: '', to: '', by: '' })
+              : setIsChoosingRange(true)
+          }
         >
-          <CalendarRange size={17} />
-          <span>{t.statistics.period.range}</span>
-        </button>
+          {[...new Set([...periods, data.period])].map((period) => (
+            <option key={period} value={period}>
+              {t.statistics.period[period]}
+            </option>
+          ))}
+          <option value="">{t.statistics.chooseRange}</option>
+        </select>
         <button
           className="tool-button"
           aria-label={t.statistics.later}
@@ -224,7 +247,9 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
         <Printer size={17} />
       </button>
       {isChoosingLot && (
-        <LotDialog filter={{ ...data.filter, line }} onClose={() => setIsChoosingLot(false)} />
+        <Suspense>
+          <LotDialog filter={{ ...data.filter, line }} onClose={() => setIsChoosingLot(false)} />
+        </Suspense>
       )}
       {isChoosingRange && (
         <RangeDialog

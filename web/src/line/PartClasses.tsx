@@ -36,7 +36,7 @@ export function PartClasses({ groups }: { groups: StatsGroup[] }) {
     )
   }
   return (
-    <section className="line-card line-classes" aria-label={text.title}>
+    <section className="line-card" aria-label={text.title}>
       <h2>{text.title}</h2>
       {checks.map((check) => (
         <div key={check}>

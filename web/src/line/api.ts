@@ -29,6 +29,12 @@ const maxQuarterHourRange = 12 * 3600_000
 /** A longer time is shown by day, because a chart holds a week's hours. Milliseconds. */
 const maxHourlyRange = 169 * 3600_000
 
+/** A chart of fewer steps or lots shows no trend. */
+const minSamples = 3
+
+export const hasTrend = ({ samples }: Pick<LineData, 'samples'>) =>
+  samples.groups.length >= minSamples
+
 export interface LineData {
   /** The URL's parameters that it answers. */
   params: Params
@@ -57,7 +63,7 @@ export interface LineData {
 type StatsQuery = Query<'GET /v1/stats'>
 
 export const stats = (query: StatsQuery) => call('GET /v1/stats', { query: nonEmpty(query) })
-const distinct = (names: (string | undefined)[]) =>
+export const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
     .filter((n) => n !== undefined)
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
@@ -101,8 +107,7 @@ async function loadSamples(
   const chosen = groupings.find((grouping) => grouping === by)
   if (chosen) return load(chosen)
   const steps = await load(length > maxHourlyRange ? 'day' : offered[0])
-  const n = steps.samples.groups.length
-  const lots = n < 3 && (await load('lot'))
+  const lots = !hasTrend(steps) && (await load('lot'))
   return lots && lots.samples.groups.length > 1 ? lots : steps
 }
 

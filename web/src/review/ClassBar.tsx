@@ -1,10 +1,7 @@
 import type { MouseEvent } from 'react'
 import { useApp } from '../app/context.ts'
-import type { Command } from '../keyboard/commands.ts'
+import { digitKeys, type Command } from '../keyboard/commands.ts'
 import type { ReviewItem } from '../state/item.ts'
-
-/** The digits 1 to 9. */
-export const classKeyCount = 9
 
 interface Props {
   item: ReviewItem
@@ -19,7 +16,7 @@ export function ClassBar({ item, names, onCommand }: Props) {
   return (
     <div className="class-bar" role="group" aria-label={t.realDefectOfClass}>
       <span className="muted">{t.class}</span>
-      {names.slice(0, classKeyCount).map((name, index) => (
+      {names.slice(0, digitKeys.length).map((name, index) => (
         <button
           key={name}
           title={`${t.decisionKinds.real}: ${classLabel(item, name)}`}

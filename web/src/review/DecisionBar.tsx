@@ -1,100 +1,75 @@
-import type { MouseEvent } from 'react'
+import { Ellipsis } from 'lucide-react'
+import type { ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { Command, PlainCommand } from '../keyboard/commands.ts'
 import type { Snapshot } from '../state/state.ts'
 
-interface ButtonProps {
-  shortcut: string
-  label: string
-  disabled?: boolean
-  onClick(event: MouseEvent): void
+interface Props {
+  /** The buttons of a classifier's classes, which are then the only large ones. */
+  classes?: ReactNode
+  /** Leaves out the buttons that the question about a class does not need. Their keys still work. */
+  isBrief: boolean
+  onToggleBrief?(): void
+  onCommand(command: Command, at: number): void
 }
 
 /** The decisions as buttons, each with its key. */
-export function DecisionBar({ onCommand }: { onCommand(command: Command, at: number): void }) {
+export function DecisionBar({ classes, isBrief, onToggleBrief, onCommand }: Props) {
   const { t, snapshot, canDecide } = useApp()
   const { current, display, unsentCount } = snapshot
-  const disabled = !current || !canDecide
+  const kinds = t.decisionKinds
   const subject = current?.defects.at(snapshot.defectIndex)?.object ? t.thisObject : t.thisDefect
-  const run = (type: PlainCommand) => (event: MouseEvent) => onCommand({ type }, event.timeStamp)
-  return (
-    <footer className="decision-bar" data-image={display?.status} data-since={display?.since}>
-      <MajorButton
-        tone="good"
-        shortcut="F"
-        label={t.decisionKinds.false_call}
-        hint={subject}
-        disabled={disabled}
-        onClick={run('false_call')}
-      />
-      <MajorButton
-        tone="bad"
-        shortcut="D"
-        label={t.decisionKinds.real}
-        hint={subject}
-        disabled={disabled}
-        onClick={run('real')}
-      />
-      <MajorButton
-        tone="hold"
-        shortcut="S"
-        label={t.decisionKinds.inconclusive}
-        hint={t.holdPart}
-        disabled={disabled}
-        onClick={run('inconclusive')}
-      />
-      <MinorButton
-        shortcut="⇧F"
-        label={t.decisionKinds.judged_good}
-        disabled={disabled || current.frozen || current.stopped}
-        onClick={run('judged_good')}
-      />
-      <MinorButton
-        shortcut="⇧D"
-        label={t.decisionKinds.judged_bad}
-        disabled={disabled}
-        onClick={run('judged_bad')}
-      />
-      <span className="grow muted">{unsentCount ? t.sending(unsentCount) : ''}</span>
-      <NoticeLine />
-      <MinorButton
-        shortcut="E"
-        label={t.decisionKinds.escape}
-        disabled={disabled}
-        onClick={run('drawMissed')}
-      />
-      <MinorButton shortcut="N" label={t.note} disabled={disabled} onClick={run('note')} />
-      <MinorButton shortcut="U" label={t.undo} onClick={run('undo')} />
-      <MinorButton shortcut="?" label={t.help} onClick={run('help')} />
-    </footer>
-  )
-}
-
-function MajorButton({
-  tone,
-  shortcut,
-  label,
-  hint,
-  ...button
-}: ButtonProps & { tone: string; hint: string }) {
-  return (
-    <button className={`key-button ${tone}`} {...button}>
-      <kbd>{shortcut}</kbd>
-      <span>
+  const isDisabled = (type: PlainCommand) => {
+    if (type === 'undo' || type === 'help') return false
+    if (!current || !canDecide) return true
+    return type === 'judged_good' && (current.frozen || current.stopped)
+  }
+  const button = (type: PlainCommand, key: string, label: string, tone = 'minor', hint = '') => (
+    <button
+      className={`key-button ${classes ? 'minor' : tone}`}
+      title={label}
+      disabled={isDisabled(type)}
+      onClick={(event) => onCommand({ type }, event.timeStamp)}
+    >
+      <kbd>{key}</kbd>
+      <span className="key-name">
         {label}
-        <small>{hint}</small>
+        {hint && !classes && <small>{hint}</small>}
       </span>
     </button>
   )
-}
-
-function MinorButton({ shortcut, label, ...button }: ButtonProps) {
   return (
-    <button className="key-button minor" title={label} {...button}>
-      <kbd>{shortcut}</kbd>
-      <span className="key-name">{label}</span>
-    </button>
+    <footer
+      className={isBrief ? 'decision-bar brief' : 'decision-bar'}
+      data-image={display?.status}
+      data-since={display?.since}
+    >
+      {classes}
+      {!isBrief && button('false_call', 'F', kinds.false_call, 'good', subject)}
+      {!isBrief && button('real', 'D', kinds.real, 'bad', subject)}
+      {button(
+        'inconclusive',
+        'S',
+        classes ? t.bulk.inconclusive : kinds.inconclusive,
+        'hold',
+        t.holdPart,
+      )}
+      {!isBrief && button('judged_good', '⇧F', kinds.judged_good)}
+      {!isBrief && button('judged_bad', '⇧D', kinds.judged_bad)}
+      <span className="grow muted">{unsentCount ? t.sending(unsentCount) : ''}</span>
+      <NoticeLine />
+      {!isBrief && button('drawMissed', 'E', kinds.escape)}
+      {!isBrief && button('note', 'N', t.note)}
+      {button('undo', 'U', t.undo)}
+      {!isBrief && button('help', '?', t.help)}
+      {onToggleBrief && (
+        <button className="tool-button" aria-pressed={!isBrief} onClick={onToggleBrief}>
+          <Ellipsis size={17} />
+          {t.more}
+        </button>
+      )}
+    </footer>
   )
 }
 

@@ -46,7 +46,8 @@ function ListTabs({ params }: { params: Params }) {
   const { snapshot, t, canDecide } = useApp()
   const { filter, list } = snapshot.scope
   const countsAreExact = !filter.serial && !filter.verdict && !hasLocalFilter(filter)
-  const offered = listNames.filter((name) => name !== 'held' || canDecide)
+  const mayHaveHeld = snapshot.heldCount > 0 || !countsAreExact || list === 'held'
+  const offered = listNames.filter((name) => name !== 'held' || (canDecide && mayHaveHeld))
   return (
     <nav className="list-tabs" aria-label={t.listsName}>
       {offered.map((name) => (

@@ -1,11 +1,11 @@
 import { useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { builtInLabel, textsFor, type Texts } from '../i18n/index.ts'
+import { digitKeys } from '../keyboard/commands.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { maxCommentLength, TextPrompt } from '../ui/TextPrompt.tsx'
 import type { Box } from '../wire.gen.ts'
-import { classKeyCount } from './ClassBar.tsx'
 import type { ClassNames } from './useClassNames.ts'
 
 export function NoteDialog({ onClose }: { onClose(): void }) {
@@ -97,7 +97,7 @@ export function ClassDialog({
             autoFocus={i === 0}
             onClick={() => choose(name)}
           >
-            {i < classKeyCount && <kbd>{i + 1}</kbd>} {classLabel(item, name)}
+            {i < digitKeys.length && <kbd>{i + 1}</kbd>} {classLabel(item, name)}
           </button>
         ))}
         <button

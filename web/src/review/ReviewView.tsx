@@ -10,13 +10,13 @@ import { useKeyboard } from '../keyboard/useKeyboard.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { findNext } from '../state/queue.ts'
 import { rulesOf } from '../state/rules.ts'
-import { noClass, sortChoices } from '../state/sortChoices.ts'
+import { sortChoices, type Keyed } from '../state/sortChoices.ts'
 import { ImageViewer } from '../viewer/ImageViewer.tsx'
-import { defaultLayers } from '../viewer/layers.ts'
+import { defaultLayers, isAdjusted } from '../viewer/layers.ts'
 import { useReference } from '../viewer/useReference.ts'
 import { useViewport } from '../viewer/useViewport.ts'
 import { ViewerToolbar } from '../viewer/ViewerToolbar.tsx'
-import type { Box, Result } from '../wire.gen.ts'
+import type { Box, Result, SortClass } from '../wire.gen.ts'
 import { ClassBar } from './ClassBar.tsx'
 import { DecisionBar } from './DecisionBar.tsx'
 import { DefectStrip } from './DefectStrip.tsx'
@@ -25,7 +25,7 @@ import { FilterBar } from './FilterBar.tsx'
 import { QueueList } from './QueueList.tsx'
 import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
 import { maxSerials, SerialDialog } from './SerialDialog.tsx'
-import { SortBar } from './SortBar.tsx'
+import { noneOfThese, SortBar } from './SortBar.tsx'
 import { useClassNames } from './useClassNames.ts'
 
 // These do not depend on the viewport, which changes with each frame while an image is dragged.
@@ -40,12 +40,16 @@ export function ReviewView() {
   const { store, snapshot, canDecide } = useApp()
   const { scope, defectIndex } = snapshot
   const item = scope.grid ? undefined : snapshot.current
+  const defect = item?.defects.at(defectIndex)
+  const [wantsMore, setWantsMore] = useState(false)
   const [popup, setPopup] = useState<'help' | 'note' | 'adjustments'>()
   const [layers, setLayers] = useState(defaultLayers)
   const [isDrawing, setIsDrawing] = useState(false)
   const [drawn, setDrawn] = useState<{ itemID: string; box: Box | null }>()
   const viewport = useViewport(item, defectIndex)
-  const reference = useReference(item)
+  const goodImage = useReference(item)
+  // Loose objects lie elsewhere in the template, which would therefore show only the belt at this place.
+  const reference = defect?.object && goodImage?.kind === 'reference' ? undefined : goodImage
   const classNames = useClassNames(canDecide ? item : undefined)
   const [similar, setSimilar] = useState<{ text: string; results: Result[] }>()
   useAttendance(canDecide && !scope.grid)
@@ -73,15 +77,14 @@ export function ReviewView() {
     const code = rulesOf(store.recipeOf(item))[name]?.code ?? ''
     store.decide(box ? 'escape' : 'real', at, { class: name, code, box })
   }
-  const defect = item?.defects.at(defectIndex)
   const choices = sortChoices(store.recipeOf(item, defect), defect)
   /** The node checks that the kind is the one that the class's rule gives. */
-  const giveClass = (rule: 'passing' | 'failing', position: number, at: number) => {
-    const given = choices?.[rule].at(position - 1)
+  const giveClass = (given: Keyed<SortClass> | undefined, at: number) => {
     if (!given) return store.showNotice('noClassOnKey')
     const named = { class: given.name, classNumber: given.number, code: '', box: null }
-    store.decide(rule === 'passing' ? 'false_call' : 'real', at, named)
+    store.decide(given.passes ? 'false_call' : 'real', at, named)
   }
+  const classOn = (key: string) => choices?.find((it) => it.key === key)
   const askForClass = (box: Box | null) => {
     classNames.refresh()
     setDrawn(item && { itemID: item.id, box })
@@ -100,11 +103,11 @@ export function ReviewView() {
       case 'nameDefect':
         return defect ? askForClass(null) : store.showNotice('noCalledDefect')
       case 'choosePassingClass':
-        return choices && giveClass('passing', command.number, at)
+        return choices && giveClass(classOn(command.key), at)
       case 'noClass':
-        return choices && decideClass(noClass, null, at)
+        return choices && giveClass(noneOfThese, at)
       case 'chooseClass': {
-        if (choices) return giveClass('failing', command.number, at)
+        if (choices) return giveClass(classOn(String(command.number)), at)
         const name = classNames.names.at(command.number - 1)
         return name ? decideClass(name, null, at) : store.showNotice('noClassOnKey')
       }
@@ -164,6 +167,10 @@ export function ReviewView() {
   })
 
   const asksForClass = canDecide && !!defect && !!choices
+  // In the queue, a class is the only thing to decide. In the other lists, people come for the details.
+  const mayBeBrief = asksForClass && scope.list === 'queue'
+  const isBrief = mayBeBrief && !wantsMore
+  const showsToolbar = !isBrief || popup === 'adjustments' || isAdjusted(layers.adjustments)
   const closePopup = () => setPopup(undefined)
   const onBoxDrawn = (box: Box) => {
     stopDrawing()
@@ -177,19 +184,21 @@ export function ReviewView() {
         {item && (
           <>
             <div className="viewer-column">
-              <ViewerToolbar
-                viewport={viewport}
-                layers={layers}
-                showsAdjustments={popup === 'adjustments'}
-                hasHeatmap={hasHeatmap}
-                hasReference={!!reference}
-                onLayersChange={setLayers}
-                onCommand={runCommand}
-                onFlickerEnd={endFlicker}
-              />
+              {showsToolbar && (
+                <ViewerToolbar
+                  layers={layers}
+                  showsAdjustments={popup === 'adjustments'}
+                  hasHeatmap={hasHeatmap}
+                  hasReference={!!reference}
+                  onLayersChange={setLayers}
+                  onCommand={runCommand}
+                  onFlickerEnd={endFlicker}
+                />
+              )}
               <ImageViewer
                 item={item}
                 reference={reference}
+                hidesReference={isBrief}
                 defectIndex={defectIndex}
                 viewport={viewport}
                 layers={layers}
@@ -199,17 +208,25 @@ export function ReviewView() {
               {!(asksForClass && item.defects.length === 1) && (
                 <MemoDefectStrip item={item} defectIndex={defectIndex} />
               )}
-              {asksForClass && <SortBar {...{ item, defect, choices }} onCommand={runCommand} />}
               {canDecide && !choices && (
                 <ClassBar item={item} names={classNames.names} onCommand={runCommand} />
               )}
             </div>
-            <MemoDetailsPanel item={item} defectIndex={defectIndex} />
+            <MemoDetailsPanel item={item} defectIndex={defectIndex} isBrief={isBrief} />
           </>
         )}
         {!item && !scope.grid && <EmptyState />}
       </main>
-      {!scope.grid && <DecisionBar onCommand={runCommand} />}
+      {!scope.grid && (
+        <DecisionBar
+          classes={
+            item && asksForClass && <SortBar {...{ item, defect, choices }} onGive={giveClass} />
+          }
+          isBrief={isBrief}
+          onToggleBrief={mayBeBrief ? () => setWantsMore(isBrief) : undefined}
+          onCommand={runCommand}
+        />
+      )}
       {popup === 'help' && <HelpDialog onClose={closePopup} />}
       {popup === 'note' && <NoteDialog onClose={closePopup} />}
       {drawn && item?.id === drawn.itemID && (

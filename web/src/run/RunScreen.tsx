@@ -15,7 +15,8 @@ import { useDefectText } from '../details/Reasons.tsx'
 import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
 import { formatCount, partCount } from '../line/format.ts'
 import { describeProblem } from '../problems/sentence.ts'
-import { parseVerdict, regionResults, toReviewItem } from '../state/item.ts'
+import { asDecided } from '../state/decided.ts'
+import { parseVerdict, toReviewItem } from '../state/item.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
@@ -44,14 +45,14 @@ const hasImage = (frame?: Result | null): frame is Result =>
   frame?.image?.state === 'IMAGE_STATE_KEPT'
 
 /**
- * NG is about a part, and FAULT about the station, because each calls for another action of the
- * operator. A station that has no part to show is idle.
+ * "Fail" is about a part, and "Error" about the station, because each calls for another action of
+ * the operator. A station that has no part to show is idle.
  */
 function stateOf(part: LastPart | undefined, isLoading: boolean) {
   if (!part) return isLoading ? 'idle' : 'fault'
-  if (part.ok) return 'ok'
+  if (part.ok) return 'pass'
   if (part.fault) return 'fault'
-  return ['SETUP', 'NOT_INSPECTED'].includes(part.problem?.code ?? '') ? 'idle' : 'ng'
+  return ['SETUP', 'NOT_INSPECTED'].includes(part.problem?.code ?? '') ? 'idle' : 'fail'
 }
 
 async function loadLastPart(query: Place) {
@@ -121,7 +122,7 @@ export function RunScreen(place: Place) {
   const part = last.error || age > maxAnswerAge ? undefined : last.value?.part
   const state = stateOf(part, !last.value && !last.error)
   const frame = part?.frame
-  const values = frame ? rankValues(regionResults(frame)) : []
+  const values = frame ? rankValues(asDecided(toReviewItem(frame)).regions) : []
   const ref = last.value?.part.frame?.judgements[0]?.recipe
   const recipes =
     usePolled(() => call('GET /v1/recipes'), intervals.recipes, ref?.digest).value?.recipes ?? []
@@ -131,7 +132,7 @@ export function RunScreen(place: Place) {
   const explain = (result: Result, isBrief = false) => {
     const item = toReviewItem(result)
     const cause = causeOf(result)
-    const defects = item.defects.slice(0, isBrief ? 1 : shownDefects)
+    const defects = asDecided(item).defects.slice(0, isBrief ? 1 : shownDefects)
     if (defects.length > 0 && !(cause && item.verdict === 'UNDETERMINED')) {
       return distinct(defects.map((defect) => defectText(item, defect)))
     }
@@ -150,11 +151,19 @@ export function RunScreen(place: Place) {
       : formatProblem(part.problem, t)
   }
   const reason = explainAnswer()
+  const awaitsReview =
+    part?.problem?.code === 'VERDICT' && frame?.effective?.verdict === 'VERDICT_REVIEW'
+  const answers = {
+    pass: t.verdicts.PASS,
+    fail: t.verdicts[awaitsReview ? 'REVIEW' : 'FAIL'],
+    fault: t.run.fault,
+    idle: '–',
+  }
   const { total, rejects } = (!shift.error && shift.value) || {}
   const counts = [
     [t.run.total, total && partCount(total)],
-    [t.run.ok, total?.parts.pass],
-    [t.run.ng, total && partCount(total) - total.parts.pass],
+    [t.verdicts.PASS, total?.parts.pass],
+    [t.run.notPassed, total && partCount(total) - total.parts.pass],
   ] as const
 
   return (
@@ -179,7 +188,7 @@ export function RunScreen(place: Place) {
       {values.length > 0 && <RunValues values={values} />}
       <div className={`run-answer run-${state}`} title={last.error ?? reason}>
         <b data-testid="answer" translate="no">
-          {t.run[state]}
+          {answers[state]}
         </b>
         <p className={reason.length > longReason ? 'long' : undefined}>{reason}</p>
         <small>
@@ -228,6 +237,7 @@ function LastImage({ frame, recipe }: { frame: Result; recipe?: Recipe }) {
   const { t } = useApp()
   const { width, height } = frame.image!
   const pose = poseOf(frame) ?? identity
+  const { regions, defects } = asDecided(toReviewItem(frame))
   const outlineOf = (name: string) =>
     recipe?.regions
       .find((region) => region.name === name)
@@ -238,14 +248,14 @@ function LastImage({ frame, recipe }: { frame: Result; recipe?: Recipe }) {
     <>
       <img src={previewURL(frame.id, imageWidth)} alt={t.run.image} />
       <svg className="overlay" viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
-        {regionResults(frame).map(({ name, verdict }) => (
+        {regions.map(({ name, verdict }) => (
           <polygon
             key={name}
             points={outlineOf(name)}
             className={`verdict-${parseVerdict(verdict)}`}
           />
         ))}
-        {toReviewItem(frame).defects.map(({ box: { x1, y1, x2, y2 }, verdict }, i) => (
+        {defects.map(({ box: { x1, y1, x2, y2 }, verdict }, i) => (
           <rect
             key={i}
             x={x1}

@@ -27,13 +27,15 @@ interface PaneProps {
 }
 
 interface Props extends PaneProps {
+  /** The reference has no pane, but can still be laid over the part. */
+  hidesReference: boolean
   /** Dragging draws the box of a missed defect, and does not pan. */
   isDrawing: boolean
   onBoxDrawn(box: Box): void
 }
 
 /** The part beside its reference, with one viewport. Without a reference, the part has the whole width. */
-export function ImageViewer({ isDrawing, onBoxDrawn, ...pane }: Props) {
+export function ImageViewer({ hidesReference, isDrawing, onBoxDrawn, ...pane }: Props) {
   const { item, reference, defectIndex, viewport } = pane
   const { draftBox, handlers } = useGestures(viewport, isDrawing, onBoxDrawn)
   return (
@@ -41,7 +43,7 @@ export function ImageViewer({ isDrawing, onBoxDrawn, ...pane }: Props) {
       <PartPane {...pane} draftBox={draftBox}>
         <Minimap item={item} defectIndex={defectIndex} viewport={viewport} />
       </PartPane>
-      {reference && (
+      {reference && !hidesReference && (
         <ReferencePane {...pane} reference={reference}>
           {reference.source && isZoomed(viewport) && (
             <QueuedImage

@@ -2,10 +2,8 @@ import type { Dispatch, SetStateAction } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Command, PlainCommand } from '../keyboard/commands.ts'
 import { isAdjusted, noAdjustments, type Adjustments, type Layers } from './layers.ts'
-import type { Viewport } from './useViewport.ts'
 
 interface Props {
-  viewport: Viewport
   layers: Layers
   showsAdjustments: boolean
   hasHeatmap: boolean
@@ -16,21 +14,11 @@ interface Props {
 }
 
 export function ViewerToolbar(props: Props) {
-  const {
-    viewport,
-    layers,
-    showsAdjustments,
-    hasHeatmap,
-    hasReference,
-    onLayersChange,
-    onCommand,
-    onFlickerEnd,
-  } = props
+  const { layers, hasHeatmap, hasReference, onLayersChange, onCommand, onFlickerEnd } = props
   const { t } = useApp()
   const run = (type: PlainCommand) => () => onCommand({ type })
   const adjust = (change: Partial<Adjustments>) =>
     onLayersChange((old) => ({ ...old, adjustments: { ...old.adjustments, ...change } }))
-  const zoomPercent = Math.round(viewport.transform.zoom * devicePixelRatio * 100)
   return (
     <div
       className="viewer-toolbar"
@@ -61,30 +49,32 @@ export function ViewerToolbar(props: Props) {
           }
         />
       )}
-      <i className="gap" />
-      <button
-        className="tool-button"
-        disabled={!hasReference}
-        aria-pressed={layers.flicker}
-        onPointerDown={run('flicker')}
-        onPointerUp={onFlickerEnd}
-        onPointerLeave={onFlickerEnd}
-        onContextMenu={(event) => event.preventDefault()}
-      >
-        {t.flicker} <kbd>{t.space}</kbd>
-      </button>
-      <ToolButton
-        label={t.difference}
-        shortcut="X"
-        pressed={layers.difference}
-        disabled={!hasReference}
-        onClick={run('difference')}
-      />
+      {hasReference && (
+        <>
+          <i className="gap" />
+          <button
+            className="tool-button"
+            aria-pressed={layers.flicker}
+            onPointerDown={run('flicker')}
+            onPointerUp={onFlickerEnd}
+            onPointerLeave={onFlickerEnd}
+            onContextMenu={(event) => event.preventDefault()}
+          >
+            {t.flicker} <kbd>{t.space}</kbd>
+          </button>
+          <ToolButton
+            label={t.difference}
+            shortcut="X"
+            pressed={layers.difference}
+            onClick={run('difference')}
+          />
+        </>
+      )}
       <i className="gap" />
       <ToolButton
         label={t.light}
         shortcut="L"
-        pressed={showsAdjustments || isAdjusted(layers.adjustments)}
+        pressed={props.showsAdjustments || isAdjusted(layers.adjustments)}
         onClick={run('adjustments')}
       />
       <span className="zoom-controls">
@@ -104,9 +94,10 @@ export function ViewerToolbar(props: Props) {
         </button>
         <ToolButton label={t.fit} shortcut="0" onClick={run('fit')} />
         <ToolButton label={t.actualSize} shortcut="Z" onClick={run('actualSize')} />
-        <span className="muted zoom-percent">{`${zoomPercent} %`}</span>
       </span>
-      {showsAdjustments && <AdjustmentsPanel adjustments={layers.adjustments} onChange={adjust} />}
+      {props.showsAdjustments && (
+        <AdjustmentsPanel adjustments={layers.adjustments} onChange={adjust} />
+      )}
     </div>
   )
 }
@@ -115,7 +106,6 @@ interface ToolButtonProps {
   label: string
   shortcut: string
   pressed?: boolean
-  disabled?: boolean
   onClick(): void
 }
 

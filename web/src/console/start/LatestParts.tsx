@@ -6,13 +6,14 @@ import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
 import { builtInLabel, formatTime, placeLabel, regionLabel } from '../../i18n/index.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
+import { asDecided } from '../../state/decided.ts'
 import { faultName } from '../../state/faults.ts'
-import { parseVerdict } from '../../state/item.ts'
+import { parseVerdict, toReviewItem, type CalledDefect } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import { ValueBar } from '../../ui/ValueBar.tsx'
-import type { Defect, Judgement, Recipe, Result } from '../../wire.gen.ts'
+import type { Recipe, Result } from '../../wire.gen.ts'
 import { Card, ErrorText } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -60,9 +61,8 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
 
   const nameOf = (it: Result) => it.frame?.serial || formatTime(it.received!, language)
   const [judgement] = shown.judgements
-  const marks = judgement.defects.flatMap(({ called, box, verdict }) =>
-    called && box ? [{ box, className: parseVerdict(verdict).toLowerCase() }] : [],
-  )
+  const { defects } = asDecided(toReviewItem(shown))
+  const marks = defects.map(({ box, verdict }) => ({ box, className: verdict.toLowerCase() }))
   const all = (
     <a className="button-secondary" href={href('results', { recipe: name })}>
       {text.all}
@@ -87,7 +87,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
             <VerdictBadge verdict={verdictOf(shown)} /> <span>{nameOf(shown)}</span>
           </p>
           {shown.simulated && <p className="muted">{text.notCounted}</p>}
-          <Causes recipe={recipe} judgement={judgement} />
+          <Causes recipe={recipe} result={shown} />
           {canChange && (
             <RejectThreshold
               {...{ recipe, judgement, onChanged }}
@@ -116,18 +116,18 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
 }
 
 /** The defects in words and the values as bars, with what failed first. */
-function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement }) {
+function Causes({ recipe, result }: { recipe: Recipe; result: Result }) {
   const { t, language } = useApp()
-  const { defects, regions, detail, verdict } = judgement
-  const named = (it: Defect) => faultName(recipe, kindOf(it), language, it.tool)
+  const { defects, regions } = asDecided(toReviewItem(result))
+  const named = (it: CalledDefect) => faultName(recipe, kindOf(it), language, it.tool)
   const failing = regions.filter(({ values }) => values.some(isOutside))
   const others = regions.filter((it) => !failing.includes(it) && it.values.some(isMainValue))
   const found = defects
-    .filter((it) => it.called && (named(it) || !failing.some(({ name }) => name === it.region)))
+    .filter((it) => named(it) || !failing.some(({ name }) => name === it.region))
     .map((it) =>
       [placeLabel(t, it), named(it) || builtInLabel(it.class, t)].filter(Boolean).join(': '),
     )
-  const isUnexplained = verdict !== 'VERDICT_PASS' && found.length + failing.length === 0
+  const isUnexplained = verdictOf(result) !== 'PASS' && found.length + failing.length === 0
   return (
     <>
       {[...new Set(found)].map((it) => (
@@ -135,7 +135,7 @@ function Causes({ recipe, judgement }: { recipe: Recipe; judgement: Judgement })
       ))}
       {isUnexplained && (
         <p>
-          <NodeText>{detail}</NodeText>
+          <NodeText>{result.judgements[0].detail}</NodeText>
         </p>
       )}
       {[...failing, ...others].map(({ name, values }) => (

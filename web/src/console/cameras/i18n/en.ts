@@ -148,7 +148,7 @@ export const en = {
     other: 'A code or the PLC',
     conflict: {
       code: 'This product reads the serial from the image, but each file’s name is sent as the serial too. A part fails if the two differ.',
-      plc: 'Each file’s name is sent as the serial. If the PLC sends another serial, the part gets NG.',
+      plc: 'Each file’s name is sent as the serial. If the PLC sends another serial, the part does not pass.',
     },
     ignoreNames: 'Ignore the file names',
   },

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../../../app/context.ts'
+import { withKeys } from '../../../../../state/sortChoices.ts'
 import { Dialog } from '../../../../../ui/Dialog.tsx'
 import { useRequest } from '../../../../../ui/hooks.ts'
 import { isDue } from '../../../../collection/additions.ts'
@@ -113,8 +114,9 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   const filter = filters.find(({ id }) => id === filterID) ?? filters[0]
   const shown = examples.all.filter(filter.shows)
   const at = shown.findIndex((it) => keyOf(it) === current)
-  const give = (number?: number) => {
-    if (number === undefined || at < 0) return
+  const classes = withKeys(examples.classes, shown.at(Math.max(at, 0))?.region.demand)
+  const give = (number: number) => {
+    if (at < 0) return
     examples.give(shown[at].image, placeOf(shown[at].region), number)
     setCurrent(keyOf(shown[at + 1] ?? shown[at]))
   }
@@ -188,7 +190,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
         <ImageNotes product={name} sends={collection.isStored ? isDue : undefined} />
         {isReady && (
           <div className="sort-columns">
-            <ClassList {...{ tool, examples }} onGive={at < 0 ? undefined : give} />
+            <ClassList {...{ tool, examples, classes }} onGive={at < 0 ? undefined : give} />
             <div>
               <div className="button-row">
                 <div className="field">
@@ -212,11 +214,10 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
                 )}
               </div>
               <CropGrid
-                {...{ shown, at }}
+                {...{ shown, at, classes }}
                 namesRegions={new Set(examples.all.map((it) => it.region.name)).size > 1}
                 onMove={(to) => setCurrent(keyOf(to))}
-                onConfirm={give}
-                onDigit={(digit) => give(digit && examples.classes.at(digit - 1)?.number)}
+                onGive={give}
               />
             </div>
           </div>

@@ -1,25 +1,27 @@
 import { Trash2 } from 'lucide-react'
 import { useState, type FormEvent } from 'react'
+import type { Keyed } from '../../../../../state/sortChoices.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { IconButton } from '../../../try/IconButton.tsx'
 import { useEditing } from '../../context.ts'
 import { Input } from '../../controls.tsx'
 import { demandsOf, maxClasses, minExamples, removeClass, renameClass, setPass } from './classes.ts'
+import type { SortClass } from './classes.ts'
 import { texts } from './i18n/index.ts'
 import type { Examples } from './useExamples.ts'
 
 interface Props {
   tool: string
   examples: Examples
+  classes: Keyed<SortClass>[]
   /** Gives the selected example a class. It is absent while no example is selected. */
   onGive?(number: number): void
 }
 
-export function ClassList({ tool, examples, onGive }: Props) {
+export function ClassList({ tool, examples, classes, onGive }: Props) {
   const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const [typed, setTyped] = useState('')
-  const { classes } = examples
   const isFree = (name: string) => name !== '' && !classes.some((it) => it.name === name)
   const rename = (index: number, to: string) =>
     isFree(to) && changeText((yaml) => renameClass(yaml, tool, index, to), 'class name')
@@ -41,7 +43,7 @@ export function ClassList({ tool, examples, onGive }: Props) {
               disabled={!onGive}
               onClick={() => onGive!(it.number)}
             >
-              {i < 9 ? i + 1 : '+'}
+              {it.key ?? '+'}
             </button>
             <Input
               aria-label={text.className}

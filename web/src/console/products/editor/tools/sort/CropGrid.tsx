@@ -1,10 +1,11 @@
 import { useLayoutEffect, useRef, useState, type KeyboardEvent } from 'react'
 import { useApp } from '../../../../../app/context.ts'
 import { regionLabel } from '../../../../../i18n/index.ts'
+import type { Keyed } from '../../../../../state/sortChoices.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { StripImage } from '../../../try/api.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
-import { mayPass, placeOf } from './classes.ts'
+import { mayPass, placeOf, type SortClass } from './classes.ts'
 import { Crop, useCutter } from './Crop.tsx'
 import { texts } from './i18n/index.ts'
 import type { Example } from './useExamples.ts'
@@ -26,13 +27,13 @@ interface Props {
   at: number
   namesRegions: boolean
   onMove(to: Example): void
-  /** Gets a digit from 0 to 9. */
-  onDigit(digit: number): void
-  /** Gives the current example the class that an operator has proposed. */
-  onConfirm(number: number): void
+  /** The classes, with their keys for the current example. */
+  classes: Keyed<SortClass>[]
+  /** Gives the current example a class. The number 0 takes its class away. */
+  onGive(number: number): void
 }
 
-export function CropGrid({ shown, at, namesRegions, onMove, onDigit, onConfirm }: Props) {
+export function CropGrid({ shown, at, namesRegions, classes, onMove, onGive }: Props) {
   const { t } = useApp()
   const text = useTexts(texts)
   const cut = useCutter()
@@ -50,12 +51,14 @@ export function CropGrid({ shown, at, namesRegions, onMove, onDigit, onConfirm }
     if (event.ctrlKey || event.metaKey || event.altKey) return
     const columns = getComputedStyle(list.current!).gridTemplateColumns.split(' ').length
     const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -columns, ArrowDown: columns }[event.key]
-    // The code names the digit also on a French keyboard, and while a Chinese input method is on.
-    const digit = /^(?:Digit|Numpad)(\d)$/.exec(event.code)?.[1]
+    // The code names the key also on a French keyboard, and while a Chinese input method is on.
+    const key = /^(?:Key|Digit|Numpad)(.)$/.exec(event.code)?.[1]
+    const given = key && classes.find((it) => it.key === key)
     const proposed = shown[at]?.proposed
     if (step) onMove(shown[at + step] ?? shown[at])
-    else if (digit) onDigit(Number(digit))
-    else if (event.key === 'Enter' && proposed && !event.repeat) onConfirm(proposed.number)
+    else if (given) onGive(given.number)
+    else if (key === '0') onGive(0)
+    else if (event.key === 'Enter' && proposed && !event.repeat) onGive(proposed.number)
     else return
     event.preventDefault()
     event.stopPropagation()

@@ -36,7 +36,7 @@ export const en = {
   show: 'Examples to show',
   all: 'All',
   noClass: 'No class',
-  keys: 'Click an example, and press 1 to 9. Press 0 for no class.',
+  keys: 'Click an example, and press the key of its class. Press 0 for no class.',
   showMore: (n: number) => `Show more (${n})`,
   noCrop: 'No part found, or the image is unreadable',
   proposed: (name: string) => `Operator: ${name}`,

@@ -35,7 +35,7 @@ export const zh: typeof en = {
   show: '要显示的示例',
   all: '全部',
   noClass: '无类别',
-  keys: '点击示例后按 1 至 9。按 0 清除类别。',
+  keys: '点击示例后按其类别的按键。按 0 清除类别。',
   showMore: (n) => `显示更多（${n}）`,
   noCrop: '未找到工件，或图像无法读取',
   proposed: (name) => `操作员：${name}`,
