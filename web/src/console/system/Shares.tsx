@@ -34,7 +34,7 @@ export function LineShares({ nodes }: { nodes: NamedHistory[] }) {
   if (devices.length === 0) return null
   const partsOf = ({ parts }: (typeof devices)[number]) => (
     <div className="line-shares">
-      <div className="line-bar" aria-hidden>
+      <div className="share-bar" aria-hidden>
         {parts.map(([line, part]) => (
           <span key={line} style={{ width: `${100 * part}%` }} />
         ))}
