@@ -53,10 +53,6 @@ export function AddImages({ recipe: { views, references } }: { recipe: Recipe })
   const use = reserves ? 'IMAGE_USE_TESTING' : undefined
   return (
     <>
-      <AddLabelled
-        recipe={isCollection ? name : undefined}
-        onChosen={(images, label) => void addImages(name, images, { ...shows, label, use })}
-      />
       <div className="button-row">
         {(['view', 'reference'] as const)
           .filter((key) => options[key].length > 1)
@@ -80,6 +76,10 @@ export function AddImages({ recipe: { views, references } }: { recipe: Recipe })
         )}
         {due > 0 && <p role="status">{text.strip.arriving(due)}</p>}
       </div>
+      <AddLabelled
+        recipe={isCollection ? name : undefined}
+        onChosen={(images, label) => void addImages(name, images, { ...shows, label, use })}
+      />
       {!isCollection && <ImageNotes product={name} sends={isDue} />}
     </>
   )

@@ -32,7 +32,7 @@ export const zh: typeof en = {
   folder: '选择文件夹',
   folderOf: { any: '图像文件夹', good: '良品文件夹', bad: '不良品文件夹' },
   filmstrip: '图像列表',
-  judged: (done, total) => `已判定 ${done} 张，共 ${total} 张`,
+  judged: (done, total) => `已判定 ${done} / ${total}`,
   resume: '继续',
   leftOut: {
     format: (n) => `因格式无法读取而略过的文件：${n} 个。`,
