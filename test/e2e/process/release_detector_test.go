@@ -28,6 +28,10 @@ func tray(n, count int) (im *image.Gray, labels string) {
 	return im, labels
 }
 
+// hasDetector is true only for the fixture with PostgreSQL. A detector needs the real backbone of 3.5 MB, which the
+// fixture with SQLite would contain twice, because it also has a backup.
+func (f fixture) hasDetector() bool { return f.Config.Record.URL != "" }
+
 // setUpDetector adds the product "tray", whose taught detector expects three tablets.
 func (f fixture) setUpDetector() {
 	dir := f.t.TempDir()

@@ -172,7 +172,6 @@ func (f fixture) setUpPlant() {
 	apply(checkedRecipe)
 	f.setUpTools()
 	f.setUpObjects()
-	f.setUpDetector()
 	for station, recipe := range map[string]string{"aoi": "plate", "final": "checked", "spare": "plate"} {
 		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe,
 			"--lot", "LOT-1", "--expiry", "2029-01-31")
@@ -189,7 +188,10 @@ func (f fixture) tellStory(beginOutage func()) {
 	f.judgeBottles("FIRST-")
 	f.correctCapClass("FIRST-WRONG-CAP")
 	f.judgeObjects("FIRST-")
-	f.countTablets("FIRST-")
+	if f.hasDetector() {
+		f.setUpDetector()
+		f.countTablets("FIRST-")
+	}
 	spare := f.camera("spare")
 	f.Judge(spare, plate("IN-SETUP", noSpot))
 	testutil.CloseCamera(f.t, spare)
@@ -305,7 +307,6 @@ func (f fixture) recordAnswers() {
 		"/v1/containments",
 		"/v1/testsets",
 		"/v1/testsets/cover",
-		"/v1/testsets/tray",
 		"/v1/recipes/cover/releases",
 		"/v1/stats?by=reason&" + period,
 		"/v1/stats?by=part_class&" + period,

@@ -70,7 +70,7 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.judgeToolSamples("UPGRADED-")
 				f.judgeBottles("UPGRADED-")
 				f.judgeObjects("UPGRADED-")
-				if filepath.Base(release) != "0.5.0" { // That version could not teach a detector.
+				if f.hasDetector() && filepath.Base(release) != "0.5.0" { // That version could not teach a detector.
 					f.countTablets("UPGRADED-")
 				}
 			})
