@@ -50,7 +50,7 @@ async function countClicks(node: AssayNode, job: Journey, name: keyof typeof bef
   now.clicks[name] = await job.endJob(name, before.clicks[name] + 1)
 }
 
-/** The folder's first good image becomes the template. Only a folder with subfolders also names the product. */
+/** The folder names the product, and its first good image becomes the template. */
 async function beginWithFolder(page: Page, folder: string, check: RegExp) {
   await page.getByLabel('Folder of good parts').setInputFiles(folder)
   await chooseCheck(page, check)
@@ -63,7 +63,6 @@ test('a surface', async ({ node, page, review }) => {
     cpSync(file, node.path('cover', basename(file)))
   }
   const job = await Journey.start(page, node.url)
-  await page.getByLabel('Product name').fill('cover')
   await beginWithFolder(page, node.path('cover'), /^Surface/)
   await expect(page.getByText('10 good, 0 bad')).toBeVisible()
   await review.button('Teach').click()
@@ -105,7 +104,6 @@ async function dragLevel(review: ReviewPage) {
 test('a level with limits', async ({ node, page, review }) => {
   await renderBottles(page, node)
   const job = await Journey.start(page, node.url)
-  await page.getByLabel('Product name').fill('bottle')
   await beginWithFolder(page, node.path('bottle'), /^A level/)
   await dragLevel(review)
   await review.button('Set limits').click()

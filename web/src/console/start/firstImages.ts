@@ -13,7 +13,7 @@ export interface FirstImages {
   template: File
   /** Is set unless the images lie in several folders, whose names must then give the labels. */
   label?: 'good'
-  /** A name for the product, or ''. It is that of a folder which has subfolders. */
+  /** A name for the product, or ''. It is that of the chosen folder, unless that name is a label such as good. */
   name: string
   description: string
 }
@@ -27,8 +27,9 @@ export async function readFirstImages(files: File[], text: typeof texts.en): Pro
   if (!size) throw new Error(text.unreadable(template.name))
   const folders = images.map(({ file }) => pathOf(file).split('/').slice(0, -1))
   const isOneFolder = new Set(folders.map(String)).size === 1
-  const isNested = folders.every((it) => it.length > 1 && it[0] === folders[0][0])
-  const words = isNested ? folders[0][0].toLowerCase().match(/[a-z0-9]+/g) : undefined
+  const [root] = folders[0]
+  const isName = folders.every((it, i) => it[0] === root && (it.length > 1 || !images[i].label))
+  const words = isName ? root?.toLowerCase().match(/[a-z0-9]+/g) : undefined
   const first = `${pathOf(template)} · ${size.width} × ${size.height} px`
   return {
     all: files.map((file) => ({ file })),
