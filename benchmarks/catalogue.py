@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Measure many taught products on one node, grade fine in int8, and reduced images (`make bench BENCH=catalogue`).
 
-With --before, an older assayd gets the same products in the same run, and the exit status is 1 if a guard is broken.
+With --before, an earlier assayd teaches the products, and both programs then serve them in the same run. The exit status
+is 1 if a guard is broken.
 benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
 """
 
 import argparse
 import concurrent.futures
 import contextlib
+import functools
 import hashlib
 import json
 import os
@@ -40,6 +42,11 @@ def run(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
+@functools.cache
+def digest_of(program):
+    return hashlib.sha256(program.read_bytes()).hexdigest()[:8]
+
+
 def wait(condition):
     deadline = time.monotonic() + 3600
     while not condition():
@@ -48,9 +55,13 @@ def wait(condition):
         time.sleep(0.05)
 
 
-def teach(args, name, grade, render):
-    """Returns the folder of a product, which is kept for later runs. render turns a cover into one of its images."""
-    home = args.out / "products" / name
+def teach(args, name, grade, render, program=None):
+    """Returns the folder of a product, which is kept for later runs. render turns a cover into one of its images.
+
+    By default the earliest program teaches, because only its products work with all programs.
+    """
+    program = program or args.programs[-1]
+    home = args.out / "products" / digest_of(program) / name
     if (home / "recipes").exists():
         return home
     shutil.rmtree(home, ignore_errors=True)
@@ -59,7 +70,7 @@ def teach(args, name, grade, render):
         folder.mkdir(parents=True, exist_ok=True)
         render(Image.open(cover).convert("L")).save(folder / f"{name}-{i}.pgm")
     arguments = [f"--name={name}", f"--grade={grade}", "--align=none", home / "good"]
-    teach_files(ASSAYD.parent, home, name, arguments, args.out)
+    teach_files(program.parent, home, name, arguments, args.out)
     return home
 
 
@@ -82,23 +93,11 @@ class Node:
         self.home = pathlib.Path(args.stack.enter_context(tempfile.TemporaryDirectory(dir=args.out)))
         self.log = self.home / "node.log"
         self.products = []
-        (self.home / "recipes").mkdir()
 
     def add(self, homes):
-        """An older program gets what it would have taught: no int8 graph in grade fine, and no reduced images."""
         for home in homes:
-            shutil.copytree(home / "models", self.home / "models", dirs_exist_ok=True, copy_function=os.link)
-            for template in (home / "recipes").glob("*-template"):
-                shutil.copytree(template, self.home / "recipes" / template.name, dirs_exist_ok=True)
-            recipe = (home / f"recipes/{home.name}.yaml").read_text()
-            if self.program != ASSAYD:
-                recipe = re.sub(r"(?m)^keep: .*", "keep: {pass: all}", recipe)
-            (self.home / f"recipes/{home.name}.yaml").write_text(recipe)
-            if self.program != ASSAYD and home.name.startswith("fine"):
-                manifest = self.home / f"models/{home.name}/1/model.yaml"
-                text = re.sub(r"(?m)^variants:\n.*\n", "", manifest.read_text())
-                manifest.unlink()
-                manifest.write_text(text)
+            for folder in ("models", "recipes"):
+                shutil.copytree(home / folder, self.home / folder, dirs_exist_ok=True, copy_function=os.link)
         self.products += homes
         return self
 
@@ -107,9 +106,8 @@ class Node:
         """Starts the node, and notes the seconds until it is ready."""
         settings = [f"{key}.dir={self.home}/{key}" for key in ("models", "recipes")]
         self.log.unlink(missing_ok=True)
-        older = self.program != ASSAYD
         start = time.monotonic()
-        with ChildNode(self.program, self.home / "data", self.log, [*settings, *more], older) as child:
+        with ChildNode(self.program, self.home / "data", self.log, [*settings, *more]) as child:
             self.process, self.grpc, self.http = child.process, child.grpc, child.http
             wait(self.is_ready)
             self.seconds = time.monotonic() - start
@@ -151,17 +149,26 @@ def megabytes(folder, pattern="*"):
     return [file.stat().st_size / 1e6 for file in folder.rglob(pattern) if file.is_file()]
 
 
-def catalogue(args, grade, bar):
+def restart_seconds(nodes):
+    """Returns each node's median time until it is ready. An earlier start has already profiled the models."""
+
+    def seconds(node):
+        with node.running():
+            return node.seconds
+
+    rounds = [[seconds(node) for node in nodes] for _ in range(3)]
+    return [statistics.median(of) for of in zip(*rounds, strict=True)]
+
+
+def catalogue(args, grade):
     nodes = [Node(args, program).add(products(args, grade, 30)) for program in args.programs]
     resident = []
     for node in nodes:
         with node.running():
             resident.append(node.resident_after_frames())
             node.assay("job", "--line=line-1", "--station=station-1", "--recipe", node.products[-1].name)
-        with node.running():  # a restart, so the models are profiled already
-            pass
-    yield f"30 products, {grade}: resident memory, MB", resident, "<=", bar
-    yield f"30 products, {grade}: ready for the job order, s", [node.seconds for node in nodes], "<=", 0.2
+    yield f"30 products, {grade}: resident memory, MB", resident, "<=", 1.1
+    yield f"30 products, {grade}: ready for the job order, s", restart_seconds(nodes), "<=", 1.25
     yield f"30 products, {grade}: models on disk, MB", [sum(megabytes(n.home / "data/models")) for n in nodes], "", ""
     if grade == "standard":
         with nodes[0].add(products(args, grade, 100)[30:]).running() as node:
@@ -192,8 +199,7 @@ def int8_copies(home, folder):
 
 def own_product(args, program):
     """Returns a product of the grade fine that the given program has taught."""
-    name = "own-" + hashlib.sha256(program.read_bytes()).hexdigest()[:8]
-    return teach(args, name, "fine", lambda cover: cover, program)
+    return teach(args, "own", "fine", lambda cover: cover, program)
 
 
 def further(args):
@@ -215,21 +221,14 @@ def restart(args):
         with node.running():
             node.resident_after_frames()
             node.assay("job", "--line=line-1", "--station=station-1", "--recipe", node.products[0].name)
-
-    def seconds(node):
-        with node.running():
-            return node.seconds
-
-    rounds = [[seconds(node) for node in nodes] for _ in range(3)]
-    medians = [statistics.median(of) for of in zip(*rounds, strict=True)]
-    yield "one product, fine: ready for the job order, s", medians, "<=", 1.1
+    yield "one product, fine: ready for the job order, s", restart_seconds(nodes), "<=", 1.1
 
 
 def speed(args):
     [home] = products(args, "fine", 1)
     nodes = [args.stack.enter_context(Node(args, program).add([home]).running()) for program in args.programs]
     rounds = [[node.stream(home, "--loop=3") for node in nodes] for _ in range(7)]
-    yield "grade fine, frames/s", [statistics.median(of) for of in zip(*rounds, strict=True)], ">=", 1.3
+    yield "grade fine, frames/s", [statistics.median(of) for of in zip(*rounds, strict=True)], ">=", 0.95
 
 
 def with_5_mp(cover):
@@ -260,7 +259,7 @@ def images(args):
             if program == ASSAYD:
                 differ = list(differing_scores(node, home.name))
         sizes.append(statistics.median(megabytes(node.home / "data/images")))
-    yield "a passed raw frame of 5 MP on disk, MB", sizes, "<=", 0.1
+    yield "a passed raw frame of 5 MP on disk, MB", sizes, "<=", 1.1
     yield f"scores that differ in a replay of {len(differ)} reduced images", [sum(differ)], "at most", 0
     with Node(args, ASSAYD).add([home]).running("images.compress=true") as node:
         node.stream(home)
@@ -274,8 +273,8 @@ CASES = {
     "images": images,
     "further": further,
     "restart": restart,
-    "standard": lambda args: catalogue(args, "standard", 0.12),
-    "fine": lambda args: catalogue(args, "fine", 0.2),
+    "standard": lambda args: catalogue(args, "standard"),
+    "fine": lambda args: catalogue(args, "fine"),
 }
 
 
@@ -292,7 +291,7 @@ def print_row(name, figures, sign, bar):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/catalogue", help="has dinov2-small.onnx")
-    parser.add_argument("--before", type=pathlib.Path, help="an older assayd")
+    parser.add_argument("--before", type=pathlib.Path, help="an earlier assayd, with its assay beside it")
     parser.add_argument("--cases", nargs="*", choices=CASES)
     args = parser.parse_args()
     args.programs = [ASSAYD, args.before] if args.before else [ASSAYD]

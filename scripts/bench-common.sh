@@ -1,4 +1,4 @@
-# What bench.sh, bench-peers.sh and bench-teach.sh share: the programs that they compare. Source it in the checkout's root.
+# What the benchmarks share: the programs that they compare. Source it in the checkout's root.
 #
 #   BENCH_BEFORE=COMMIT   the earlier commit, which is built once; or an assayd; or none
 #   BENCH_BEFORE_FAILPOINTS=PROGRAM   with an assayd as BENCH_BEFORE: the same with -tags assay_failpoint

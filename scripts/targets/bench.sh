@@ -31,7 +31,8 @@ choice_catalogue() { # Memory and start with many taught products, grade fine, r
   IFS=, read -ra cases <<<"${CASES:-}"
   make -s build
   scripts/fine.sh build/catalogue
-  "$(scripts/venv.sh numpy pillow)" benchmarks/catalogue.py ${BENCH_BEFORE:+--before "$BENCH_BEFORE"} --cases "${cases[@]}"
+  BENCH_MOSEC=none . scripts/bench-common.sh
+  "$(scripts/venv.sh numpy pillow)" benchmarks/catalogue.py ${before:+--before "$before"} --cases "${cases[@]}"
 }
 
 choice_cluster() { # How nodes share their work, and what they cost the database (CASES=far-node); 20 minutes
