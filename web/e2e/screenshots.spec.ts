@@ -1,6 +1,8 @@
 // The screenshots of the documentation that no other test takes. Run: scripts/web.sh screenshots.
+import { join } from 'node:path'
 import { inspectedBoards } from './support/boards.ts'
 import { bar, expectVerdict, field, marks, tryFiles } from './support/editor.ts'
+import { dataDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct } from './support/journey.ts'
 
@@ -49,5 +51,16 @@ test.describe('the editor', () => {
     await expectVerdict(page, 'FAIL')
     await expect(marks(page, 'edge_points')).toBeVisible()
     await review.screenshot('gauging-washer-en')
+  })
+
+  test('a taught detector finds real nuts and bolts, for README', async ({ node, page, review }) => {
+    const photos = join(dataDir, 'boxes/nuts_bolts')
+    await node.cli(['teach', '--detect', '--name=fasteners', '--release', join(photos, 'train')])
+    await review.open(node, { hash: '#products/fasteners', theme: 'light' })
+    // This is the first test image that shows both kinds of part.
+    await tryFiles(page, join(photos, 'test/005.jpg'))
+    await expect(page.getByTestId('try-verdict')).toContainText('005.jpg')
+    await expect(marks(page, 'part').first()).toBeVisible()
+    await review.screenshot('detect-fasteners-en')
   })
 })
