@@ -28,6 +28,7 @@ func coldFailover(p *plant) {
 	cfg.Camera = views[0]
 	cfg.Recipe = pushedProduct
 	cfg.Addrs = []string{p.b.Addr(testbed.GRPCPort)}
+	p.loadOnlyAtFirstAddress(cfg)
 	stream, err := camera.NewStream(cfg, p.log)
 	p.must(err)
 	p.must(stream.Connect(p.ctx))
@@ -46,6 +47,18 @@ func coldFailover(p *plant) {
 	p.must(stream.Close(p.ctx))
 	p.b.Launch()
 	p.expectYes(3)
+}
+
+// loadOnlyAtFirstAddress makes a camera's first node load the camera's recipe. An ordinary camera that finds this node
+// still loading asks the other nodes straight away, and they then load the recipe too and keep it for a minute.
+func (p *plant) loadOnlyAtFirstAddress(cfg camera.StreamConfig) {
+	cfg.BackoffMin = 5 * time.Second
+	cfg.BackoffMax = cfg.BackoffMin
+	cfg.ReadyWait = waitTimeout
+	patient, err := camera.NewStream(cfg, p.log)
+	p.must(err)
+	p.must(patient.Connect(p.ctx))
+	p.must(patient.Close(p.ctx))
 }
 
 func (n *node) hasUnloaded(recipe string) bool {
