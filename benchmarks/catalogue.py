@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 """Measure many taught products on one node, grade fine in int8, and reduced images (`make bench BENCH=catalogue`).
 
-With --before, an earlier assayd teaches the products, and both programs then serve them in the same run. The exit status
-is 1 if a guard is broken.
-benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
+With --before, an earlier assayd teaches the products, and both programs then serve them in the same run.
+The exit status is 1 if a guard is broken. benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
 """
 
 import argparse

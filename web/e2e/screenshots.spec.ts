@@ -53,7 +53,11 @@ test.describe('the editor', () => {
     await review.screenshot('gauging-washer-en')
   })
 
-  test('a taught detector finds real nuts and bolts, for README', async ({ node, page, review }) => {
+  test('a taught detector finds real nuts and bolts, for README', async ({
+    node,
+    page,
+    review,
+  }) => {
     const photos = join(dataDir, 'boxes/nuts_bolts')
     await node.cli(['teach', '--detect', '--name=fasteners', '--release', join(photos, 'train')])
     await review.open(node, { hash: '#products/fasteners', theme: 'light' })
