@@ -60,7 +60,7 @@ test.describe('the editor', () => {
   }) => {
     const photos = join(dataDir, 'boxes/nuts_bolts')
     await node.cli(['teach', '--detect', '--name=fasteners', '--release', join(photos, 'train')])
-    await review.open(node, { hash: '#products/fasteners', theme: 'light' })
+    await review.open(node, { hash: 'products/fasteners', theme: 'light' })
     // This is the first test image that shows both kinds of part.
     await tryFiles(page, join(photos, 'test/005.jpg'))
     await expect(page.getByTestId('try-verdict')).toContainText('005.jpg')

@@ -62,6 +62,9 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
         <>
           <div className="heading start-question">
             <h2>{text.run.question}</h2>
+            <a className="button-secondary" href={linkTo(name, 'images')}>
+              {text.run.tryFiles}
+            </a>
           </div>
           <div className="start-sources" onChange={() => setAdding(true)}>
             <FolderSource recipe={active} onAdded={added} />

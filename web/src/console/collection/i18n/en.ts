@@ -21,7 +21,7 @@ export const en = {
     notes: {
       fitted: (n: number) => `limits set from ${n} of these images`,
       taught: (n: number) => `${n} taught`,
-      notHeldOut: (n: number) => `${n} taught and not counted`,
+      notHeldOut: (n: number) => `${n} more taught, but not counted`,
       badFromLine: (n: number) => `${n} bad from the line`,
       pending: (n: number) => `${n} not tested yet`,
     },

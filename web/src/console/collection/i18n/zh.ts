@@ -18,7 +18,7 @@ export const zh: typeof en = {
     notes: {
       fitted: (n) => `其中 ${n} 张图像曾用于设定限值`,
       taught: (n) => `${n} 张用于示教`,
-      notHeldOut: (n) => `${n} 张用于示教而未计入`,
+      notHeldOut: (n) => `另有 ${n} 张用于示教而未计入`,
       badFromLine: (n) => `${n} 张不良图像来自产线`,
       pending: (n) => `${n} 张尚未测试`,
     },

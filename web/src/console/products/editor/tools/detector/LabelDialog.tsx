@@ -175,6 +175,10 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
     return all.length === 0 ? words.dragFirst : words.clickOthers
   }
   const edited = labels.edited.filter((it) => it !== image)
+  // The list of images already says which of them are not confirmed, and so not taught.
+  const notes = otherNotes(outcome?.taught.notes ?? []).filter(
+    (note) => !note.includes('was not given this time'),
+  )
   return (
     <Dialog title={words.title(tool || name)} className="label-dialog" persistent onClose={onClose}>
       <div ref={top} className="label-columns" inert={teaching.request.busy} {...dropTarget(add)}>
@@ -233,7 +237,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
           {!!outcome?.budget && (
             <Note tone="warning">{teachText.budgetRaised(outcome.budget)}</Note>
           )}
-          {otherNotes(outcome?.taught.notes ?? []).map((note) => (
+          {notes.map((note) => (
             <Note key={note} tone="warning">
               <Reason>{note}</Reason>
             </Note>
@@ -288,7 +292,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
         ) : (
           <div className="button-row end">
             <button
-              className={isOpen ? 'button-primary' : 'button-secondary'}
+              className={isOpen && boxes.length > 0 ? 'button-primary' : 'button-secondary'}
               disabled={!isOpen || !isReady || isTooMany}
               onClick={confirm}
             >

@@ -19,11 +19,11 @@ export const zh: typeof en = {
     },
   },
   parts: {
-    intro: '在一张图像中标出工件，Assay 即可学会在所有图像中找到它们。',
+    intro: '在两张或更多图像中标出每个工件，Assay 即可学会在所有图像中找到它们。',
     open: '标出工件',
     title: (check) => `为“${check}”标记工件`,
     dragFirst: '请在一个工件周围拖出方框。',
-    clickOthers: '请点击其余每个工件。所有工件都有方框后，请确认此图像。',
+    clickOthers: '请点击每个还没有方框的工件，包括被边界切到的工件。然后确认。',
     confirm: (n) => `确认 ${n} 个工件`,
     confirmEmpty: '确认没有工件',
   },
