@@ -177,7 +177,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   const refused: string[] = []
   page.on('response', (it) => void (it.status() === 403 && refused.push(it.url())))
   const changes =
-    /^(Run a|Release|Override|Discard|Edit|Roll|Retire|Add|Upload|Activate|Remove|Find)/
+    /^(Run a|Release|Override|Discard|Edit(?!or)|Roll|Retire|Add|Upload|Activate|Remove|Find)/
   const controls = main.locator('button, a').filter({ hasText: changes })
   await expect(main).toContainText('Ready to release')
   await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
