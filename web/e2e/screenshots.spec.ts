@@ -63,7 +63,8 @@ test.describe('the editor', () => {
     await review.open(node, { hash: 'products/fasteners', theme: 'light' })
     // This is the first test image that shows both kinds of part.
     await tryFiles(page, join(photos, 'test/005.jpg'))
-    await expect(page.getByTestId('try-verdict')).toContainText('005.jpg')
+    await expect(review.button('005.jpg: Fail')).toHaveAttribute('aria-current', 'true')
+    await expectVerdict(page, 'FAIL')
     await expect(marks(page, 'part').first()).toBeVisible()
     await review.screenshot('detect-fasteners-en')
   })
