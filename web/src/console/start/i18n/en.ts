@@ -39,7 +39,7 @@ export const en = {
   },
   run: {
     question: 'Where do the images come from?',
-    tryFiles: 'First try some photographs',
+    tryFiles: 'First try some image files',
     another: 'Add a folder or a camera',
     folder: 'A folder',
     folderHint:

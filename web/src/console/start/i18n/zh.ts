@@ -39,7 +39,7 @@ export const zh: typeof en = {
   },
   run: {
     question: '图像从哪里来？',
-    tryFiles: '先用几张照片试检',
+    tryFiles: '先用几张图像试检',
     another: '添加文件夹或相机',
     folder: '文件夹',
     folderHint: '您将得到一个空文件夹。复制到其中的每张图像都会作为一个工件被检测和记录。',
