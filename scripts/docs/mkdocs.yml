@@ -4,7 +4,9 @@ docs_dir: ../../docs
 site_dir: ../../build/docs
 hooks: [hooks.py]
 exclude_docs: /STATUS.md
-not_in_nav: /source/
+not_in_nav: |
+  /source/
+  /images/
 
 strict: true
 validation:
