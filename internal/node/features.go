@@ -35,18 +35,17 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 	n.testSetKeeper.SetSharedSerials(n.isSharedSerial)
 	sets := testset.New(n.testSetStore(), images)
 	replays := replay.New(replay.Deps{
-		Node:     n.cfg.Name(),
-		Store:    replay.SQLStore{Store: n.store},
-		Catalog:  n.catalog,
-		TestSets: sets,
-		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
-			return testset.ReadImage(ctx, images, id)
-		},
-		Engine:  n.bindings.ForReplays(n.engine),
-		Threads: cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
-		Models:  n.models.Repository(),
-		Tap:     &n.liveFrames,
-		Log:     n.log,
+		Node:        n.cfg.Name(),
+		Store:       replay.SQLStore{Store: n.store},
+		Catalog:     n.catalog,
+		TestSets:    sets,
+		ResultImage: testset.ReaderOf(images),
+		LocalImage:  testset.ReaderOf(n.images),
+		Engine:      n.bindings.ForReplays(n.engine),
+		Threads:     cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
+		Models:      n.models.Repository(),
+		Tap:         &n.liveFrames,
+		Log:         n.log,
 	})
 	addons := n.newAddons()
 	learner := teach.New(teach.Deps{

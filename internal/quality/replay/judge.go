@@ -308,10 +308,10 @@ func (s *Service) read(
 	if _, isAway := away[info.Node]; err != nil || !isAway {
 		return s.deps.ResultImage(ctx, im.Result)
 	}
-	// The node that stores the image is unreachable, so try the copy in the S3 bucket. Skip this for a pending image,
-	// which that node never finished writing.
+	// Do not ask the node that is away. It cannot look the image up without the database, so every request would wait
+	// for its timeout. The S3 bucket may have a copy, unless that node never finished writing the image.
 	if info.State != inspection.ImagePending {
-		if image, err := s.deps.ResultImage(ctx, im.Result); !errors.Is(err, inspection.ErrNotReady) {
+		if image, err := s.deps.LocalImage(ctx, im.Result); !errors.Is(err, inspection.ErrNotReady) {
 			return image, err
 		}
 	}

@@ -13,12 +13,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 	"github.com/assay-vision/assay/models"
 )
 
 var suite = map[string]func(*testing.T, *plant){
 	"ImageOfAnAbsentNodeIsLeftOut":      imageOfAnAbsentNodeIsLeftOut,
+	"AbsentNodeIsNotAskedForImages":     absentNodeIsNotAskedForImages,
 	"ReportComparesBothSides":           reportComparesBothSides,
 	"FilterListsPagesAndUsesTheRecord":  filterListsPagesAndUsesTheRecord,
 	"NodesShareTheImagesAndRepeatNone":  nodesShareTheImagesAndRepeatNone,
@@ -128,6 +130,50 @@ func imageOfAnAbsentNodeIsLeftOut(t *testing.T, p *plant) {
 		if got := p.images(s, id); len(got) != 1 || got[0].Away != isAway || (got[0].Draft == nil) != isAway {
 			t.Errorf("with the nodes %v away: got %+v", away, got)
 		}
+	}
+}
+
+// A node without its database accepts a request for an image, and then lets the request time out. A replay that asked
+// for each image would keep a containment waiting for minutes.
+func absentNodeIsNotAskedForImages(t *testing.T, p *plant) {
+	ctx := t.Context()
+	s := p.service("a")
+	entries := []inspection.Entry{storetest.Entry(1, inspection.Pass), storetest.Entry(2, inspection.Pass)}
+	must(t, s.deps.Store.Commit(ctx, entries))
+	var frames []inspection.Result
+	for _, e := range entries {
+		written := images.StateChange{
+			ID:     e.Key.ID(),
+			From:   inspection.ImagePending,
+			To:     inspection.ImageKept,
+			Ref:    "file",
+			SHA256: strings.Repeat("0", 64),
+		}
+		must(t, s.deps.Store.ImageIndex().ChangeStates(ctx, []images.StateChange{written}))
+		frame, err := s.deps.Store.Get(ctx, e.Key.ID())
+		must(t, err)
+		frames = append(frames, frame)
+	}
+	s.awayNodes = func(context.Context) (map[string]time.Time, error) {
+		return map[string]time.Time{frames[0].Image.Node: {}}, nil
+	}
+	fromBucket := s.deps.ResultImage
+	s.deps.LocalImage = func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
+		if id == frames[0].ID {
+			return fromBucket(ctx, id)
+		}
+		return inspection.Image{}, inspection.ErrNotReady
+	}
+	s.deps.ResultImage = func(context.Context, inspection.ResultID) (inspection.Image, error) {
+		t.Error("the replay asked the node that is away")
+		return inspection.Image{}, inspection.ErrNotReady
+	}
+	id := NewID()
+	must(t, s.FollowUp(ctx, id, Replay{Request: request()}, frames))
+	p.work(s)
+	p.wait(s, id, Done)
+	if got := p.images(s, id); len(got) != 2 || got[0].Draft == nil || !got[1].Away {
+		t.Errorf("got %+v, want the first image judged from the bucket, and the second left out", got)
 	}
 }
 

@@ -51,9 +51,12 @@ type Deps struct {
 	// ResultImage reads a result's image from whichever node or bucket stores it. It returns inspection.ErrNotFound if
 	// the image no longer exists.
 	ResultImage func(ctx context.Context, id inspection.ResultID) (inspection.Image, error)
-	Engine      inspection.Inspector // the local engine, not the cluster's router
-	Threads     int                  // the number of engine threads
-	Models      *models.Repository
+	// LocalImage is like ResultImage, but asks no other node. It returns inspection.ErrNotReady for an image that only
+	// another node has.
+	LocalImage func(ctx context.Context, id inspection.ResultID) (inspection.Image, error)
+	Engine     inspection.Inspector // the local engine, not the cluster's router
+	Threads    int                  // the number of engine threads
+	Models     *models.Repository
 	// Tap supplies copies of this node's incoming frames, so that a change can be tested on them. It may be nil.
 	Tap *Tap
 	Log *slog.Logger
