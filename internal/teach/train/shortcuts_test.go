@@ -204,7 +204,7 @@ func TestBothGraphsGiveTheSameScores(t *testing.T) {
 	for i, side := range []int{4, 4, 4, 1, 8, 32} {
 		images = append(images, asRaw(blotches(50+i, side)))
 	}
-	files, _, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
+	files, _, err := m.Version(t.Context(), Config{}, models.Training{Background: models.BackgroundVisible}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
