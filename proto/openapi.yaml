@@ -19828,7 +19828,7 @@ components:
           type: string
         cause:
           type: string
-          description: CAMERA, RECIPE or NODE.
+          description: SETUP, CAMERA, RECIPE or NODE.
         reason:
           type: string
           description: A human-readable description of the cause and its remedy.

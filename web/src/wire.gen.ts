@@ -9429,7 +9429,7 @@ export interface components {
         StoppedStation: {
             line: string;
             station: string;
-            /** @description CAMERA, RECIPE or NODE. */
+            /** @description SETUP, CAMERA, RECIPE or NODE. */
             cause: string;
             /** @description A human-readable description of the cause and its remedy. */
             reason: string;

@@ -112,7 +112,7 @@ type readyzBody struct {
 	Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
 	// Stations lists the stations that are not ready. They do not affect Ready, because a load balancer must not drop a
 	// whole node when one camera fails.
-	Stations []*assayv1.StationStatus `json:"stoppedStations,omitempty"`
+	Stations []stoppedStation `json:"stoppedStations,omitempty"`
 }
 
 func (r *Readiness) readyzReport(ctx context.Context) readyzBody {

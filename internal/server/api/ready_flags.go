@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -61,7 +63,20 @@ func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.Station
 	return stations
 }
 
+// stoppedStation is a station in the body of /readyz.
+type stoppedStation struct{ status *assayv1.StationStatus }
+
+// MarshalJSON also writes the empty fields, because the OpenAPI description requires all fields of a problem.
+func (s stoppedStation) MarshalJSON() ([]byte, error) {
+	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(s.status)
+}
+
 // stoppedStations is like readyFlags, but returns only the stations that are not ready.
-func (r *Readiness) stoppedStations(ctx context.Context) []*assayv1.StationStatus {
-	return slices.DeleteFunc(r.readyFlags(ctx), (*assayv1.StationStatus).GetReady)
+func (r *Readiness) stoppedStations(ctx context.Context) (stopped []stoppedStation) {
+	for _, status := range r.readyFlags(ctx) {
+		if !status.GetReady() {
+			stopped = append(stopped, stoppedStation{status})
+		}
+	}
+	return stopped
 }

@@ -74,6 +74,12 @@ func TestReadyFlagFollowsTheAgentsCameras(t *testing.T) {
 			if err != nil {
 				return err
 			}
+			// A client that is generated from the OpenAPI description needs all fields of a problem, also empty ones.
+			for _, field := range []string{`"code":`, `"subject":`, `"params":`, `"text":`} {
+				if stopped && !strings.Contains(body, field) {
+					t.Fatalf("/readyz lacks %s in %s", field, body)
+				}
+			}
 			if (ready == 1) != (reason == "") || stopped == (reason == "") {
 				return fmt.Errorf("the register is %d, and /readyz %s", ready, body)
 			}
