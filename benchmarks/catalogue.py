@@ -238,8 +238,8 @@ def with_5_mp(cover):
 
 def differing_scores(node, name):
     """Replays a draft that calls every part, because a replay keeps no scores of those that pass."""
-    draft = node.home / "draft.yaml"
-    draft.write_text((node.home / f"recipes/{name}.yaml").read_text().replace("review_at: 0.5", "review_at: 0.1"))
+    draft = shutil.copytree(node.home / "recipes", node.home / "drafts") / f"{name}.yaml"  # with its template
+    draft.write_text(draft.read_text().replace("review_at: 0.5", "review_at: 0.1"))
     node.assay("replay", draft, "--since=1h")
     replay = node.get("v1/replays")["replays"][0]["id"]
     for image in node.get(f"v1/replays/{replay}/images")["images"]:

@@ -149,11 +149,15 @@ func testServiceMonitor(k *kube, pods int) {
 		request, err := http.NewRequestWithContext(testutil.Context(t), http.MethodGet, url, nil)
 		testutil.NoError(t, err)
 		request.Header.Set("Authorization", "Bearer "+monitor.Key)
-		response, err := client.Do(request)
-		testutil.NoError(t, err)
-		testutil.NoError(t, response.Body.Close())
-		if response.StatusCode != http.StatusOK {
-			t.Errorf("%s: got %s", url, response.Status)
-		}
+		// The other pods learn of the new key only when they next poll the database.
+		k.until("the pod accepts the monitor's key", func() error {
+			response, err := client.Do(request)
+			testutil.NoError(t, err)
+			testutil.NoError(t, response.Body.Close())
+			if response.StatusCode != http.StatusOK {
+				return fmt.Errorf("%s: got %s", url, response.Status)
+			}
+			return nil
+		})
 	}
 }
