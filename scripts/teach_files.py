@@ -43,7 +43,11 @@ def teach_files(programs, home, name, arguments, backbone_dir=None, cache=None):
 
         def assay(*command):
             command = [programs / "assay", "--addr", node.grpc, *command]
-            return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+            done = subprocess.run(command, capture_output=True, text=True)
+            if done.returncode:  # Otherwise stderr has only progress lines, which would break up the caller's table.
+                sys.stderr.write(done.stderr)
+            done.check_returncode()
+            return done.stdout
 
         # The errors of the model are what is measured, so they must not keep it from being released.
         before = node.cpu_seconds()
