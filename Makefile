@@ -99,7 +99,7 @@ check-all: ## Run both of the above, and all tests that CI leaves out (PART=brow
 	@scripts/test.sh $(or $(PART),all)
 
 .PHONY: chaos
-chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 16 minutes
+chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 20 minutes
 	@scripts/setup.sh chaos
 	@scripts/chaos.sh
 
