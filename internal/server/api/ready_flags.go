@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -63,20 +61,41 @@ func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.Station
 	return stations
 }
 
-// stoppedStation is a station in the body of /readyz.
-type stoppedStation struct{ status *assayv1.StationStatus }
+// stoppedStation is a station in the body of /readyz. The OpenAPI description requires all its fields, so it cannot be
+// the generated type, whose JSON tags leave out the empty fields.
+type stoppedStation struct {
+	Line    string          `json:"line"`
+	Station string          `json:"station"`
+	Cause   string          `json:"cause"`
+	Reason  string          `json:"reason"`
+	Problem *stationProblem `json:"problem"`
+}
 
-// MarshalJSON also writes the empty fields, because the OpenAPI description requires all fields of a problem.
-func (s stoppedStation) MarshalJSON() ([]byte, error) {
-	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(s.status)
+// stationProblem has the fields of assayv1.Problem.
+type stationProblem struct {
+	Code    string            `json:"code"`
+	Subject string            `json:"subject"`
+	Params  map[string]string `json:"params"`
+	Text    string            `json:"text"`
 }
 
 // stoppedStations is like readyFlags, but returns only the stations that are not ready.
 func (r *Readiness) stoppedStations(ctx context.Context) (stopped []stoppedStation) {
-	for _, status := range r.readyFlags(ctx) {
-		if !status.GetReady() {
-			stopped = append(stopped, stoppedStation{status})
+	for _, st := range r.readyFlags(ctx) {
+		if st.GetReady() {
+			continue
 		}
+		station := stoppedStation{
+			Line:    st.GetLine(),
+			Station: st.GetStation(),
+			Cause:   st.GetCause(),
+			Reason:  st.GetReason(),
+		}
+		if p := st.GetProblem(); p != nil {
+			// A station's problem has only a code and a subject, because Reason has its text.
+			station.Problem = &stationProblem{Code: p.GetCode(), Subject: p.GetSubject(), Params: map[string]string{}}
+		}
+		stopped = append(stopped, station)
 	}
 	return stopped
 }
