@@ -148,6 +148,12 @@ def megabytes(folder, pattern="*"):
     return [file.stat().st_size / 1e6 for file in folder.rglob(pattern) if file.is_file()]
 
 
+def medians_in_turns(measure, subjects, rounds):
+    """Returns each subject's median of measure(subject). The subjects take turns, so a busy host slows all of them."""
+    figures = [[measure(subject) for subject in subjects] for _ in range(rounds)]
+    return [statistics.median(of) for of in zip(*figures, strict=True)]
+
+
 def restart_seconds(nodes):
     """Returns each node's median time until it is ready. An earlier start has already profiled the models."""
 
@@ -155,8 +161,7 @@ def restart_seconds(nodes):
         with node.running():
             return node.seconds
 
-    rounds = [[seconds(node) for node in nodes] for _ in range(3)]
-    return [statistics.median(of) for of in zip(*rounds, strict=True)]
+    return medians_in_turns(seconds, nodes, rounds=3)
 
 
 def catalogue(args, grade):
@@ -202,15 +207,17 @@ def own_product(args, program):
 
 
 def further(args):
-    costs = []
-    for program in args.programs:
+    def cost(program):
         node = Node(args, program)
         first, *others = int8_copies(own_product(args, program), node.home / "copies")
         resident = []
         for homes in ([first], others):
             with node.add(homes).running("inference.measure=0s"):
                 resident.append(node.resident_after_frames())
-        costs.append((resident[1] - resident[0]) / COPIES)
+        return (resident[1] - resident[0]) / COPIES
+
+    # One program's cost varies by about 10 % from start to start, which is as much as the guard allows.
+    costs = medians_in_turns(cost, args.programs, rounds=7)
     yield "grade fine: memory for each further product, MB", costs, "<=", 1.1
 
 
@@ -226,8 +233,8 @@ def restart(args):
 def speed(args):
     [home] = products(args, "fine", 1)
     nodes = [args.stack.enter_context(Node(args, program).add([home]).running()) for program in args.programs]
-    rounds = [[node.stream(home, "--loop=3") for node in nodes] for _ in range(7)]
-    yield "grade fine, frames/s", [statistics.median(of) for of in zip(*rounds, strict=True)], ">=", 0.95
+    rates = medians_in_turns(lambda node: node.stream(home, "--loop=3"), nodes, rounds=7)
+    yield "grade fine, frames/s", rates, ">=", 0.95
 
 
 def with_5_mp(cover):
