@@ -215,7 +215,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
   let share = ''
   const dragged = await test.step('add bad parts, teach again, drag, and release', async () => {
     await addImages(page, 'bad', 'teaching', photos('commutator/train/defect'))
-    await expect(page.getByText('Also a test image')).toContainText('001.jpg')
+    await expect(page.getByText('they keep their use')).toContainText('001.jpg')
     await job.uncounted(() => markCracks(review))
     await teachAgain(review)
     await look(review, 'draft', top)
@@ -322,7 +322,7 @@ test('commutators are taught, tested, improved, run and learned', async ({
   })
   await page.getByRole('link', { name: 'Products' }).click()
   await expect(page.getByRole('link', { name: 'commutator Active' })).toContainText(
-    /of 91 parts.*of 39, false calls/,
+    /of 91 parts.*Missed \d+ of 87, false calls/,
   )
   await look(review, 'products')
 })
