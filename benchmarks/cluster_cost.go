@@ -137,47 +137,51 @@ func (p *plant) cpuOfAPart(ctx context.Context, length time.Duration) (float64, 
 	return ms(used) / float64(len(out)), err
 }
 
-// openReader measures by what factor a long-running read transaction increases PostgreSQL's CPU time per part.
+// openReader measures by what factor a long-running read transaction increases PostgreSQL's CPU time per part. A
+// database with the reader and one without it take turns, so each pair has a baseline from the same few seconds. With
+// one baseline for all pairs, a change in the host's speed would shift them all, and look like a regression.
 func openReader(ctx context.Context, s *suite) error {
-	p, err := s.startPlant(ctx, plantConfig{delays: []time.Duration{time.Microsecond}})
-	defer p.stop()
+	config := plantConfig{delays: []time.Duration{time.Microsecond}}
+	plain, err := s.startPlant(ctx, config)
+	defer plain.stop()
 	if err != nil {
 		return err
 	}
-	sample := func() (cpu []float64, _ error) {
-		for range min(s.Pairs, costPairs) {
-			one, err := p.cpuOfAPart(ctx, s.Unit/2)
-			if err != nil {
-				return nil, err
-			}
-			cpu = append(cpu, one)
+	withReader, err := s.startPlant(ctx, config)
+	defer withReader.stop()
+	if err != nil {
+		return err
+	}
+	// The tables must have rows before the reader opens, because outlastCommits updates the newest ones.
+	for _, p := range [...]*plant{plain, withReader} {
+		if _, err := p.cpuOfAPart(ctx, 2*s.Unit); err != nil {
+			return err
 		}
-		return cpu, nil
 	}
-	without, err := sample()
-	if err != nil {
-		return err
-	}
-	end, err := p.database.OpenReader(ctx, plantDatabase)
+	end, err := withReader.database.OpenReader(ctx, plantDatabase)
 	if err != nil {
 		return err
 	}
 	defer end()
-	if err := p.outlastCommits(ctx); err != nil {
+	if err := withReader.outlastCommits(ctx); err != nil {
 		return err
 	}
-	with, err := sample()
-	if err != nil {
-		return err
-	}
-	usual := spreadOf(without).Median
 	var pairs []pair
-	for _, cpu := range with {
-		pairs = append(pairs, pair{figure: cpu, before: usual, after: usual})
+	for range min(s.Pairs, costPairs) {
+		without, err := plain.cpuOfAPart(ctx, s.Unit/2)
+		if err != nil {
+			return err
+		}
+		with, err := withReader.cpuOfAPart(ctx, s.Unit/2)
+		if err != nil {
+			return err
+		}
+		pairs = append(pairs, pair{figure: with, before: without, after: without})
 	}
+	summary := summarize(pairs, ratio)
 	row := newRow(idOpenReader, "PostgreSQL's CPU for a part, a reader open for 400,000 commits / no reader",
-		Bar{Guard: 2, AtMost: true}, "", summarize(pairs, ratio))
-	row.Raw = fmt.Sprintf("%.2f ms", usual)
+		Bar{Guard: 2, AtMost: true}, "", summary)
+	row.Raw = fmt.Sprintf("%.2f ms", summary.raw.Median)
 	s.add(row)
 	return nil
 }
