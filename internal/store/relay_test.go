@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
 // farFrom returns a configuration that reaches the database with added latency.
@@ -100,6 +101,12 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 	cancel()
 	relayed("a good image of a bad part gets its veto from the relay", pass, func() string {
 		measure()
+		// The relay returns a veto only for a run that is certainly the part's latest. On a fast machine, a commit
+		// takes less time than the uncertainty of the far node's clock, so wait until the images' order is clear.
+		bad := far.store.CaptureTime(last.Frame.Capture)
+		poll.UntilTrue(t, "the next image is certainly later", func() bool {
+			return far.store.CaptureTime(inspection.Capture{Received: time.Now()}).Earliest > bad.Latest
+		})
 		again := entryAt("S1", last.Frame.Serial, inspection.Pass)
 		far.commit(again)
 		if veto, err := far.store.Veto(noRead, again.Key, true); err != nil || veto.Reason == "" {
