@@ -20,6 +20,9 @@ import (
 const ms = time.Millisecond
 
 // fakeNode simulates a node in virtual time. It serves as the local engine or as a peer.
+//
+// After the first frame, a test must hold mu to read or change the node, for example through set. The router's probes,
+// link tests and abandoned attempts outlive Router.Inspect, and a sleep does not synchronize with them.
 type fakeNode struct {
 	name         string
 	takes        time.Duration // processing time per frame
@@ -61,6 +64,8 @@ type fakeNode struct {
 }
 
 func (n *fakeNode) ForecastReduction(inspection.Job) (int, inspection.Forecast) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	return n.reducedBytes, inspection.Forecast{Takes: n.reducing, Each: n.reducing}
 }
 
@@ -119,6 +124,12 @@ func (n *fakeNode) counts() (frames, questions int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.frames, n.probes
+}
+
+// takeFormats returns the image format of each frame that was sent to the node since the previous call.
+func (n *fakeNode) takeFormats() (formats []inspection.ImageFormat) {
+	n.set(func() { formats, n.formats = n.formats, nil })
+	return formats
 }
 
 func (n *fakeNode) earliestThread() int {
@@ -185,19 +196,22 @@ func (n *fakeNode) judge(
 	_ time.Duration,
 	probeOnly bool,
 ) (r reply, err error) {
-	if n.unreachable {
+	n.mu.Lock()
+	unreachable, refusesReduced, latency := n.unreachable, n.refusesReduced, n.latency
+	n.mu.Unlock()
+	if unreachable {
 		return r, errNotSent
 	}
 	if probeOnly {
 		time.Sleep(n.probeLatency)
 	} else {
 		n.set(func() { n.formats = append(n.formats, job.Frame.Image.Format) })
-		time.Sleep(n.latency)
+		time.Sleep(latency)
 	}
 	if err := n.receive(ctx, job.Frame.Image.Data.Len()); err != nil {
 		return r, err
 	}
-	if n.refusesReduced && job.Frame.Image.Format == inspection.FormatReduced {
+	if refusesReduced && job.Frame.Image.Format == inspection.FormatReduced {
 		return reply{refusal: inspection.ReasonInternal}, nil
 	}
 	n.mu.Lock()

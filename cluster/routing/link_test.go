@@ -64,15 +64,14 @@ func TestRouterRemembersASlowLinkAndNoticesItsRepair(t *testing.T) {
 		f := newFakeCluster(newFake("pc", 1, time.Second), behind(1000, "near", 150*ms), far)
 		defer f.shutdown(t)
 		f.stream(2, time.Second, 700*ms)
-		sent := len(far.formats)
-		if got := f.stream(100, 1500*ms, 700*ms); got != 100 || len(far.formats) != sent {
-			t.Errorf(
-				"got %d of 100 in time and %d sent over the slow link, want all and none",
-				got,
-				len(far.formats)-sent,
-			)
+		far.takeFormats()
+		inTime := f.stream(100, 1500*ms, 700*ms)
+		if sent := len(far.takeFormats()); inTime != 100 || sent != 0 {
+			t.Errorf("got %d of 100 in time and %d sent over the slow link, want all and none", inTime, sent)
 		}
-		if share := float64(far.padding) * 8 / 50e6 / 150; share > 0.02 {
+		var padding int
+		far.set(func() { padding = far.padding })
+		if share := float64(padding) * 8 / 50e6 / 150; share > 0.02 {
 			t.Errorf("the tests took %.1f %% of the slow link, want at most 2 %%", 100*share)
 		}
 		far.set(func() { far.megabits = 1000 })
@@ -90,13 +89,10 @@ func TestRouterLeavesALinkThatBecomesSlow(t *testing.T) {
 		defer f.shutdown(t)
 		f.stream(10, time.Second, 700*ms)
 		far.set(func() { far.megabits = 20 })
-		sent := len(far.formats)
-		if got := f.stream(50, time.Second, 700*ms); got != 50 || len(far.formats) != sent+1 {
-			t.Errorf(
-				"got %d of 50 in time and %d sent over the slow link, want all and one",
-				got,
-				len(far.formats)-sent,
-			)
+		far.takeFormats()
+		inTime := f.stream(50, time.Second, 700*ms)
+		if sent := len(far.takeFormats()); inTime != 50 || sent != 1 {
+			t.Errorf("got %d of 50 in time and %d sent over the slow link, want all and one", inTime, sent)
 		}
 	})
 }
@@ -152,19 +148,17 @@ func TestFrameGetsOneSecondTry(t *testing.T) {
 				f.inspect(t, job(time.Second))
 				time.Sleep(time.Second)
 				for i, n := range peers {
-					n.set(func() {
-						n.formats = nil
-						if i < c.faulty {
-							c.fault(n)
-						}
-					})
+					n.takeFormats()
+					if i < c.faulty {
+						n.set(func() { c.fault(n) })
+					}
 				}
 				node, _ := f.inspect(t, job(time.Second))
 				if node == "b" || node == "c" {
 					node = "peer"
 				}
 				synctest.Wait()
-				sent := len(peers[0].formats) + len(peers[1].formats) + len(peers[2].formats)
+				sent := len(peers[0].takeFormats()) + len(peers[1].takeFormats()) + len(peers[2].takeFormats())
 				if node != c.want || sent != c.sent {
 					t.Errorf("got %q after %d calls, want %q after %d", node, sent, c.want, c.sent)
 				}
@@ -203,11 +197,14 @@ func TestFrameTravelsInTheFormThatIsJudgedSooner(t *testing.T) {
 				pc.reducedBytes = 0
 				f.stream(2, time.Second, 500*ms) // The router measures the link, and the server's time to decode.
 				synctest.Wait()
-				pc.reducedBytes = reducingPC().reducedBytes
-				server.formats = nil
-				c.change(pc, server)
-				if node, _ := f.inspect(t, largeJob(500*ms)); node != c.node || !slices.Equal(server.formats, c.want) {
-					t.Errorf("got %q, and the server got %v; want %q and %v", node, server.formats, c.node, c.want)
+				server.takeFormats()
+				pc.set(func() {
+					pc.reducedBytes = reducingPC().reducedBytes
+					server.set(func() { c.change(pc, server) })
+				})
+				node, _ := f.inspect(t, largeJob(500*ms))
+				if sent := server.takeFormats(); node != c.node || !slices.Equal(sent, c.want) {
+					t.Errorf("got %q, and the server got %v; want %q and %v", node, sent, c.node, c.want)
 				}
 				time.Sleep(time.Second) // A link test may be running.
 				synctest.Wait()
