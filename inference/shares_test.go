@@ -336,6 +336,19 @@ func TestALineWithinItsShareIsInTime(t *testing.T) {
 	}
 }
 
+// A flood counts as above its share only after about a second. Even before that, a part must not wait for one batch
+// before it is located, and for another one before its regions run.
+func TestALocatedPartWaitsForOneBatchWhenAFloodBegins(t *testing.T) {
+	gpu := st.GPU().Slowed(timeScale)
+	steady := simulatedLine{name: "steady", load: 0.05, regions: 8, budget: longestBatch(gpu) + gpu.Takes(8) + 10*ms}
+	for start := time.Second; start < 2*time.Second; start += 37 * ms {
+		flood := simulatedLine{name: "flood", load: 2, regions: 16, budget: time.Second, start: start}
+		if r := playLines(t, gpu, 5*time.Second, true, steady, flood)[0]; r.OnTime < r.Total {
+			t.Errorf("a flood from %v on: got %d of %d frames in time, want all", start, r.OnTime, r.Total)
+		}
+	}
+}
+
 func TestNeitherBudgetNorCamerasNorCreditsBuyALargerShare(t *testing.T) {
 	for _, d := range []st.Device{st.CPU().Slowed(timeScale), st.GPU().Slowed(timeScale)} {
 		budget := 3 * longestBatch(d)

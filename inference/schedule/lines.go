@@ -364,17 +364,23 @@ func (q *Queue[K, V]) forgetServedLines() {
 // maxAnticipation limits how long an executor waits for the next step of a frame.
 const maxAnticipation = 10 * time.Millisecond
 
-// anticipate returns how long an executor should wait before it starts the batch w of a line above its share. It waits
-// briefly if it has just finished a step of another line's frame, such as locating the part, because that frame's next
-// step is about to be queued. Otherwise such a frame would wait for a running batch at each step. This is anticipatory
-// scheduling (Iyer and Druschel, 2001).
+// anticipate returns how long an executor should wait before it starts the batch w. It waits briefly if it has just
+// finished a step of another line's frame, such as locating the part, because that frame's next step is about to be
+// queued. Otherwise such a frame would wait for a running batch at each step. This is anticipatory scheduling (Iyer and
+// Druschel, 2001).
+//
+// The batch of a line above its share always waits. A flood needs about a second to count as above its share, so a batch
+// also waits if its line has the higher debt, and if the batch would still be in time.
 func (q *Queue[K, V]) anticipate(r *runningBatch, first *Sample[K, V], w window, t time.Duration) time.Duration {
 	a := r.continues
-	if a == nil || a.waiting > 0 || q.closed || q.lines.Above(a) || first.account == nil ||
-		!q.lines.Above(first.account) {
+	if a == nil || a.waiting > 0 || q.closed || q.lines.Above(a) || first.account == nil {
 		return 0
 	}
-	return max(r.ended+min(w.duration/8, maxAnticipation)-t, 0)
+	until := r.ended + min(w.duration/8, maxAnticipation)
+	if q.lines.Above(first.account) || a.Precedes(first.account) && until+w.duration <= first.due {
+		return max(until-t, 0)
+	}
+	return 0
 }
 
 // Uses returns each production line's use of the executors.
