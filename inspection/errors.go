@@ -43,6 +43,9 @@ var (
 	ErrModelOutput = errors.New("bad model output")
 	// ErrDiskFull means that the data directory is full. Nothing is recorded until space is freed.
 	ErrDiskFull = errors.New("disk full")
+	// ErrJournaled accompanies the error of a commit that could not be acknowledged, although its entries are in the
+	// node's journal. The entries still reach the shared database when the journal is shipped.
+	ErrJournaled = errors.New("the node's journal keeps the result")
 	// ErrUnavailable means that a library (OpenCV, ONNX Runtime) is missing from the build or the installation.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrExists means that the name or id is already in use.

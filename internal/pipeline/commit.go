@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -67,6 +68,19 @@ func (c *Coordinator) commit(
 	}
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
+	if awaitsImage(info, err) {
+		c.images.Keep(PendingImage{
+			ID:        frame.Key.ID(),
+			Key:       frame.Key,
+			Received:  received,
+			Verdict:   effective.Verdict,
+			SpotCheck: isEvidence,
+			Unjudged:  isUnjudged(j),
+			Simulated: frame.Simulated,
+			Info:      info,
+			Data:      data,
+		})
+	}
 	if err != nil {
 		c.cacheAnnouncements(frame.Key, announced...)
 		return rec, err
@@ -80,20 +94,16 @@ func (c *Coordinator) commit(
 	rec.Received = received
 	rec.Judgements[primary].Timings.Commit = took
 	c.metrics.count(j, frame.Simulated)
-	if info.State == inspection.ImagePending {
-		c.images.Keep(PendingImage{
-			ID:        frame.Key.ID(),
-			Key:       frame.Key,
-			Received:  received,
-			Verdict:   effective.Verdict,
-			SpotCheck: isEvidence,
-			Unjudged:  isUnjudged(j),
-			Simulated: frame.Simulated,
-			Info:      info,
-			Data:      data,
-		})
-	}
 	return rec, nil
+}
+
+// awaitsImage reports whether a commit that returned commitErr has produced a result whose image is still to be stored.
+//
+// That includes a result that has reached only the journal. The caller of a unary call may never repeat the call, so
+// the image would otherwise be lost, while its state stayed ImagePending.
+func awaitsImage(info inspection.ImageInfo, commitErr error) bool {
+	isRecorded := commitErr == nil || errors.Is(commitErr, inspection.ErrJournaled)
+	return isRecorded && info.State == inspection.ImagePending
 }
 
 // collects offers a production frame that has an image to Config.Collects.

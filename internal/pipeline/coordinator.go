@@ -18,7 +18,8 @@ import (
 type Store interface {
 	// Commit writes all entries in order, atomically, and returns when they are durable. It must not retain the slice.
 	// It must be idempotent for each frame key, because the caller may retry a commit that reported an error but
-	// succeeded. It returns ErrDiskFull if nothing can be written until space is freed.
+	// succeeded. It returns ErrDiskFull if nothing can be written until space is freed. Its error wraps
+	// ErrJournaled if the entries will be recorded although they could not be acknowledged.
 	Commit(ctx context.Context, entries []inspection.Entry) error
 	// Lookup returns the recorded result of a frame, or inspection.ErrNotFound if the frame has not been judged. The
 	// Result is useful even with ErrNotFound. It then contains any fallback verdicts and dispositions stored for the

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -329,6 +330,48 @@ func TestAnnouncementThatCannotBeRecorded(t *testing.T) {
 		check(t, "again", b.inspect(t, newJob(1, "a")),
 			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, true})
 	})
+}
+
+// A commit that fails after its entries have reached the journal still produces a result, which needs its image.
+func TestImageIsKeptExactlyIfTheJournalHasItsResult(t *testing.T) {
+	journaled := fmt.Errorf("%w; %w", inspection.ErrNotReady, inspection.ErrJournaled)
+	for name, c := range map[string]struct {
+		// The first frame is committed alone. The other two arrive meanwhile, so they share the second commit, and are
+		// then retried one by one. errs has the errors of the first commits, and all further commits are refused.
+		errs []error
+		want int
+	}{
+		"nothing is in the journal":            {nil, 0},
+		"a single frame is in the journal":     {[]error{journaled}, 1},
+		"a batch is, but not its retries":      {[]error{inspection.ErrNotReady, journaled}, 2},
+		"only a retry has reached the journal": {[]error{inspection.ErrNotReady, inspection.ErrNotReady, journaled}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			change := func(_ *Config, s *memStore) {
+				s.commit = func([]inspection.Entry) (_ time.Duration, err error) {
+					if err = inspection.ErrNotReady; len(c.errs) > 0 {
+						err, c.errs = c.errs[0], c.errs[1:]
+					}
+					return time.Millisecond, err
+				}
+			}
+			withFixture(t, after(0, inspection.Fail), change, func(t *testing.T, b *fixture) {
+				var wg sync.WaitGroup
+				for seq := range uint64(3) {
+					wg.Go(func() {
+						if b.inspect(t, newJob(seq+1, "a")).Recorded {
+							t.Errorf("frame %d was answered as recorded", seq+1)
+						}
+					})
+					synctest.Wait()
+				}
+				wg.Wait()
+				if got := len(b.album.keptImages()); got != c.want {
+					t.Errorf("got %d kept images, want %d", got, c.want)
+				}
+			})
+		})
+	}
 }
 
 func TestStuckLookup(t *testing.T) {

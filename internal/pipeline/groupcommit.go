@@ -208,6 +208,10 @@ func (w *groupCommitter) commitBatch(ctx context.Context, batch []*write) {
 		wr.err = err
 		if err != nil && !alone {
 			wr.err = w.commitOnce(ctx, []*write{wr})
+			// The journal has the write from the first attempt, even if the retry was refused before it was written.
+			if errors.Is(err, inspection.ErrJournaled) && wr.err != nil && !errors.Is(wr.err, inspection.ErrJournaled) {
+				wr.err = fmt.Errorf("%w; %w", wr.err, inspection.ErrJournaled)
+			}
 		}
 		w.finish(wr)
 	}

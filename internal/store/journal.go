@@ -212,7 +212,8 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 //     part that this node's registered cameras may have seen.
 //
 // Commit returns ErrNotReady if the database is unreachable, and an entry came in a unary call or its camera's current
-// connection is not registered. It returns ErrDiskFull if the journal cannot be written.
+// connection is not registered. It returns ErrDiskFull if the journal cannot be written. If the entries were written to
+// the journal before Commit failed, the error also wraps ErrJournaled.
 func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err error) {
 	began := time.Now()
 	defer func() { j.store.m.observeCommit(len(entries), began, err) }()
@@ -261,7 +262,10 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		j.confirmed = max(j.confirmed, position)
 		return true
 	})
-	return cmp.Or(aborted, err, j.adoptChallengeRuns(ctx, position, challengeParts))
+	if err = cmp.Or(aborted, err, j.adoptChallengeRuns(ctx, position, challengeParts)); err != nil {
+		return fmt.Errorf("%w; %w", err, inspection.ErrJournaled)
+	}
+	return nil
 }
 
 // newRecord builds a journal record for entries. Their capture times are based on this process's monotonic clock, which

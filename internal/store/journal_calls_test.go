@@ -53,14 +53,9 @@ func TestIntegrationCallsAtALostNodeLeaveOnlyEarlierRunsInDoubt(t *testing.T) {
 
 	// The retest's defect reaches only node b's journal, so node b must not answer the call.
 	b.link.Cut(true)
-	if err := b.journal.Commit(
-		t.Context(),
-		[]inspection.Entry{b.callEntry("A", early, bad)},
-	); !errors.Is(
-		err,
-		inspection.ErrNotReady,
-	) {
-		t.Fatalf("a call without the database: got %v, want ErrNotReady", err)
+	err := b.journal.Commit(t.Context(), []inspection.Entry{b.callEntry("A", early, bad)})
+	if !errors.Is(err, inspection.ErrNotReady) || !errors.Is(err, inspection.ErrJournaled) {
+		t.Fatalf("a call without the database: got %v, want ErrNotReady and ErrJournaled", err)
 	}
 	if b.journal.AdmitCall(time.Now()) == nil {
 		t.Error("node b admits a call without a lease")

@@ -52,6 +52,16 @@ func ReaderOf(images Images) func(context.Context, inspection.ResultID) (inspect
 	}
 }
 
+// NonWaitingReaderOf is like ReaderOf, but its function returns ErrNotReady at once for an image that is still being
+// written. It is for callers that have retries of their own, such as a replay, where the waits of all attempts and
+// images would add up to minutes.
+func NonWaitingReaderOf(images Images) func(context.Context, inspection.ResultID) (inspection.Image, error) {
+	return func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
+		im, _, err := readOnce(ctx, images, id)
+		return im, err
+	}
+}
+
 // readOnce is like ReadImage, but does not wait for an image that is still being written. For such an image it returns
 // the state ImagePending.
 func readOnce(

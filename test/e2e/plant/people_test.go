@@ -214,7 +214,14 @@ func (c *cell) awaitContainment(id string, isDone func(*assayv1.Containment) boo
 		request := &assayv1.GetContainmentRequest{Id: id}
 		got := call(c, operation{}, assayv1.NewContainmentServiceClient, client.GetContainment, request)
 		if !isDone(got) {
-			return fmt.Errorf("it is %v", got)
+			// A replay's detail names the image for which the replay is waiting.
+			var replays []*assayv1.Replay
+			for _, replay := range got.GetReplayIds() {
+				answer := call(c, operation{}, assayv1.NewReplayServiceClient, assayv1.ReplayServiceClient.GetReplay,
+					&assayv1.GetReplayRequest{Id: replay})
+				replays = append(replays, answer.GetReplay())
+			}
+			return fmt.Errorf("it is %v, and its replays are %v", got, replays)
 		}
 		return nil
 	})
