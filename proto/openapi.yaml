@@ -15530,7 +15530,11 @@ components:
           type: integer
           description: How many of `bad` are marked objects. The others are images.
           format: int32
-      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`.
+        refusedBad:
+          type: integer
+          description: The number of bad images that the recipe refuses to judge, such as dark ones. They do not pass, but their defects are neither found nor missed.
+          format: int32
+      description: Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`, and a bad image that could not be judged is only in `refused_bad`.
       required:
         - bad
         - missed
@@ -15543,6 +15547,7 @@ components:
         - notHeldOut
         - ofObjects
         - badObjects
+        - refusedBad
     ModbusLink:
       type: object
       properties:
@@ -16031,6 +16036,9 @@ components:
           items:
             type: string
           description: The serial or the file name of each of `items`, in the same order.
+        consent:
+          type: string
+          description: 'The word in ReleaseDraftRequest.accept that lifts this objection alone: false-calls, forgotten-images or thresholds. It is empty if the objection cannot be accepted as a whole.'
       description: One reason why a proposed change may not go into production.
       required:
         - recipe
@@ -16043,6 +16051,7 @@ components:
         - problem
         - items
         - itemNames
+        - consent
     ObjectionCause:
       description: |-
         - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -16066,6 +16075,9 @@ components:
         - `OBJECTION_CAUSE_OUTDATED_TOOL`: The recipe has a tool that was made for a method which no longer exists, so no part would pass. Nobody can override this objection.
         - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
         - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
+        - `OBJECTION_CAUSE_FORGETS_IMAGES`: The new model version lacks images that the active version has learned. They are missing from the collection, and nobody has withdrawn them.
+        - `OBJECTION_CAUSE_MORE_FALSE_CALLS`: The false calls on the collection's good images rise by more than a fifth of those images, and by at least three.
+        - `OBJECTION_CAUSE_STALE_THRESHOLDS`: A taught model would be judged with thresholds that were chosen for another model version.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -16089,6 +16101,9 @@ components:
         - OBJECTION_CAUSE_OUTDATED_TOOL
         - OBJECTION_CAUSE_MISLABELLED
         - OBJECTION_CAUSE_TEACHING_WARNING
+        - OBJECTION_CAUSE_FORGETS_IMAGES
+        - OBJECTION_CAUSE_MORE_FALSE_CALLS
+        - OBJECTION_CAUSE_STALE_THRESHOLDS
       type: string
     Optics:
       type: object
@@ -17719,7 +17734,7 @@ components:
           type: array
           items:
             type: string
-          description: The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed.
+          description: The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed. An entry may also be the word in Objection.consent, which lifts that objection and no other.
     ReleaseDraftResponse:
       type: object
       properties:
@@ -20138,6 +20153,20 @@ components:
         - to
         - id
         - failure
+    TaughtDependent:
+      type: object
+      properties:
+        tool:
+          type: string
+        result:
+          allOf:
+            - $ref: '#/components/schemas/TeachCollectionResponse'
+          description: The result of teaching the check. It has no draft of its own.
+          nullable: true
+      description: A check that was taught again because its finder has a new version.
+      required:
+        - tool
+        - result
     TaughtImageResponse:
       type: object
       properties:
@@ -20227,6 +20256,11 @@ components:
         acceptEscapes:
           type: boolean
           description: Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
+        laterTools:
+          type: array
+          items:
+            type: string
+          description: The tools that you will teach next. Teaching a finder also teaches the taught checks that depend on its boxes, unless this list names them.
       description: Set at most one of `draft`, `edited` and `new_product`. Without any, the active version is taught again.
     TeachCollectionResponse:
       type: object
@@ -20293,6 +20327,11 @@ components:
           items:
             type: string
           description: The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again.
+        dependents:
+          type: array
+          items:
+            $ref: '#/components/schemas/TaughtDependent'
+          description: The checks that were taught again after this finder, because they depend on its boxes. Their versions are in `draft` too, and `yaml` already has their changes.
       required:
         - draft
         - model
@@ -20305,6 +20344,7 @@ components:
         - rejectNotes
         - hiddenShare
         - outliers
+        - dependents
     TeachingComparison:
       type: object
       properties:

@@ -6948,7 +6948,7 @@ export interface components {
              */
             sharedBytes: string;
         };
-        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`. */
+        /** @description Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in neither `bad` nor `good`, and a bad image that could not be judged is only in `refused_bad`. */
         Mistakes: {
             /** Format: int32 */
             bad: number;
@@ -6996,6 +6996,11 @@ export interface components {
              * @description How many of `bad` are marked objects. The others are images.
              */
             badObjects: number;
+            /**
+             * Format: int32
+             * @description The number of bad images that the recipe refuses to judge, such as dark ones. They do not pass, but their defects are neither found nor missed.
+             */
+            refusedBad: number;
         };
         /** @description The state of the link to the PLC that sends a station's inspection requests. */
         ModbusLink: {
@@ -7288,6 +7293,8 @@ export interface components {
             items: string[];
             /** @description The serial or the file name of each of `items`, in the same order. */
             itemNames: string[];
+            /** @description The word in ReleaseDraftRequest.accept that lifts this objection alone: false-calls, forgotten-images or thresholds. It is empty if the objection cannot be accepted as a whole. */
+            consent: string;
         };
         /**
          * @description - `OBJECTION_CAUSE_NO_REPORT`: The recipe requires changes to be tested on stored images, and this change has not been tested.
@@ -7311,9 +7318,12 @@ export interface components {
          *     - `OBJECTION_CAUSE_OUTDATED_TOOL`: The recipe has a tool that was made for a method which no longer exists, so no part would pass. Nobody can override this objection.
          *     - `OBJECTION_CAUSE_MISLABELLED`: A taught model has learned images that have since been withdrawn, judged bad or reserved for testing.
          *     - `OBJECTION_CAUSE_TEACHING_WARNING`: Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version finds, and nobody has accepted that.
+         *     - `OBJECTION_CAUSE_FORGETS_IMAGES`: The new model version lacks images that the active version has learned. They are missing from the collection, and nobody has withdrawn them.
+         *     - `OBJECTION_CAUSE_MORE_FALSE_CALLS`: The false calls on the collection's good images rise by more than a fifth of those images, and by at least three.
+         *     - `OBJECTION_CAUSE_STALE_THRESHOLDS`: A taught model would be judged with thresholds that were chosen for another model version.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_OUTDATED_TOOL" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL" | "OBJECTION_CAUSE_UNTRIED_SETTINGS" | "OBJECTION_CAUSE_CAMERA_NOT_SETTABLE" | "OBJECTION_CAUSE_CHANGES_CLASSES" | "OBJECTION_CAUSE_OTHER_PREPROCESSING" | "OBJECTION_CAUSE_OUTDATED_TOOL" | "OBJECTION_CAUSE_MISLABELLED" | "OBJECTION_CAUSE_TEACHING_WARNING" | "OBJECTION_CAUSE_FORGETS_IMAGES" | "OBJECTION_CAUSE_MORE_FALSE_CALLS" | "OBJECTION_CAUSE_STALE_THRESHOLDS";
         /** @description The camera, sensor settings and calibration that determine an image's scale. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */
@@ -8219,7 +8229,7 @@ export interface components {
             reason?: string;
             /** @description Release the draft even if it fails its checks. Only an admin may override the conditions in a recipe's `release` section. */
             override?: boolean;
-            /** @description The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed. */
+            /** @description The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in Objection.item_names if no other of those images has that name. The consent holds for this release only, and the audit log records it. The images stay bad, and a release rule counts them as missed. An entry may also be the word in Objection.consent, which lifts that objection and no other. */
             accept?: string[];
         };
         ReleaseDraftResponse: {
@@ -9602,6 +9612,12 @@ export interface components {
             /** @description Describes how the station misjudged the test part. It is empty within a ChallengeEvent. */
             failure: string;
         };
+        /** @description A check that was taught again because its finder has a new version. */
+        TaughtDependent: {
+            tool: string;
+            /** @description The result of teaching the check. It has no draft of its own. */
+            result: components["schemas"]["TeachCollectionResponse"] | null;
+        };
         /** @description Identifies a good training image that can be shown next to an inspected part, for comparison. */
         TaughtImageResponse: {
             /** @description The key for fetching the image from /v1/results/{id}/taught/{key}/view. It is empty if the part was not inspected as a whole by a model that Assay trained. */
@@ -9663,6 +9679,8 @@ export interface components {
             acceptOutliers?: boolean;
             /** @description Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version. */
             acceptEscapes?: boolean;
+            /** @description The tools that you will teach next. Teaching a finder also teaches the taught checks that depend on its boxes, unless this list names them. */
+            laterTools?: string[];
         };
         TeachCollectionResponse: {
             /** @description The id of the draft with the new version and its thresholds. It is empty if the request asked for no draft, or if outliers must be accepted first. */
@@ -9696,6 +9714,8 @@ export interface components {
             comparison?: components["schemas"]["TeachingComparison"];
             /** @description The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again. */
             outliers: string[];
+            /** @description The checks that were taught again after this finder, because they depend on its boxes. Their versions are in `draft` too, and `yaml` already has their changes. */
+            dependents: components["schemas"]["TaughtDependent"][];
         };
         /** @description Compares a newly taught version, the candidate, with the active version of its model. */
         TeachingComparison: {
@@ -11025,6 +11045,7 @@ export type StudyReport = components['schemas']['StudyReport'];
 export type StudySample = components['schemas']['StudySample'];
 export type SuggestAlarmsResponse = components['schemas']['SuggestAlarmsResponse'];
 export type SuspectRange = components['schemas']['SuspectRange'];
+export type TaughtDependent = components['schemas']['TaughtDependent'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachCollectionRequest = components['schemas']['TeachCollectionRequest'];
 export type TeachCollectionResponse = components['schemas']['TeachCollectionResponse'];

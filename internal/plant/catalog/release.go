@@ -277,6 +277,7 @@ func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect, pre preflig
 				return !e.Draft.Recipe.Tools[p.Params["tool"]].Outdated.IsZero() // The preflight check covers these.
 			})
 		}
+		e.Needed = r.rollback || r.Unattended && e.Active.Recipe == nil
 		e.BlindModels = pre.blind[e.Draft.Recipe.Name]
 		if !e.Draft.Same(e.Active) && (!returns || r.undoes.Rollback) {
 			checked = append(checked, e)

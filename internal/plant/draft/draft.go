@@ -145,6 +145,9 @@ type Effect struct {
 	// Edited is true if the draft changes the recipe itself, other than by a rollback. The field is set only when the
 	// draft is checked for release.
 	Edited bool
+	// Needed is true if the line may depend on the change at once: it is a rollback, or it gives a recipe from a file
+	// its first version. The field is set only when the draft is checked for release.
+	Needed bool
 }
 
 // ReleaseRequest is a request to put a draft into production.
@@ -154,7 +157,8 @@ type ReleaseRequest struct {
 	// Override makes the draft active even if it fails the release checks. Only an admin may override a ReleaseRule.
 	Override bool
 	// Accept names the bad images that the draft may newly miss, each by its test item's ID or by an unambiguous name.
-	// The consent holds for this request only. It lifts no other objection, and a ReleaseRule still counts the images.
+	// It may also contain an Objection.Consent. The consent holds for this request only. It lifts no other objection,
+	// and a ReleaseRule still counts the images.
 	Accept []string
 	// Unattended is true if no person made the request, for example when a recipe file was edited. Such a request is
 	// always blocked if the recipe has a ReleaseRule.
@@ -188,6 +192,9 @@ const (
 	ObjectionChangesClasses    ObjectionCause = "changes_classes"
 	ObjectionMislabelled       ObjectionCause = "mislabelled"
 	ObjectionTeachingWarning   ObjectionCause = "teaching_warning"
+	ObjectionForgetsImages     ObjectionCause = "forgets_images"
+	ObjectionMoreFalseCalls    ObjectionCause = "more_false_calls"
+	ObjectionStaleThresholds   ObjectionCause = "stale_thresholds"
 
 	// Nobody can override these two objections.
 	ObjectionOtherPreprocessing ObjectionCause = "other_preprocessing"
@@ -210,6 +217,8 @@ type Objection struct {
 	Items []string
 	// ItemNames has the serial or the file name of each of Items.
 	ItemNames []string
+	// Consent is the word in ReleaseRequest.Accept that lifts this objection alone, or "" if there is no such word.
+	Consent string
 }
 
 // GateResult is the outcome of the checks that a draft must pass to become active. It comes from a dry run or from a
@@ -217,7 +226,7 @@ type Objection struct {
 type GateResult struct {
 	// Objections lists the failed checks. After a successful release, these are the checks that were overridden.
 	Objections []Objection
-	// Accepted has a sentence for each recipe that names the newly missed images which ReleaseRequest.Accept covers.
+	// Accepted describes the newly missed images and the objections that ReleaseRequest.Accept covers.
 	Accepted []string
 	Reports  []string // Reports lists the IDs of the replays on which the result is based.
 	// Unchecked describes, for each recipe, the confirmed defects that could not be tested because their images are no

@@ -505,7 +505,7 @@ func (x *CollectionSummary) GetMistakes() *Mistakes {
 
 // Counts the mistakes of one version on the labelled images of a product. All counts are numbers of images, except
 // that `bad` and `missed` count each marked object by itself. An image that is gone or still waits for its test is in
-// neither `bad` nor `good`.
+// neither `bad` nor `good`, and a bad image that could not be judged is only in `refused_bad`.
 type Mistakes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Bad   int32                  `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`
@@ -529,7 +529,10 @@ type Mistakes struct {
 	// True if the version checks each object of an image.
 	OfObjects bool `protobuf:"varint,21,opt,name=of_objects,json=ofObjects,proto3" json:"of_objects,omitempty"`
 	// How many of `bad` are marked objects. The others are images.
-	BadObjects    int32 `protobuf:"varint,22,opt,name=bad_objects,json=badObjects,proto3" json:"bad_objects,omitempty"`
+	BadObjects int32 `protobuf:"varint,22,opt,name=bad_objects,json=badObjects,proto3" json:"bad_objects,omitempty"`
+	// The number of bad images that the recipe refuses to judge, such as dark ones. They do not pass, but their defects
+	// are neither found nor missed.
+	RefusedBad    int32 `protobuf:"varint,23,opt,name=refused_bad,json=refusedBad,proto3" json:"refused_bad,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -637,6 +640,13 @@ func (x *Mistakes) GetOfObjects() bool {
 func (x *Mistakes) GetBadObjects() int32 {
 	if x != nil {
 		return x.BadObjects
+	}
+	return 0
+}
+
+func (x *Mistakes) GetRefusedBad() int32 {
+	if x != nil {
+		return x.RefusedBad
 	}
 	return 0
 }
@@ -1160,6 +1170,9 @@ type TeachCollectionRequest struct {
 	AcceptOutliers bool `protobuf:"varint,61,opt,name=accept_outliers,json=acceptOutliers,proto3" json:"accept_outliers,omitempty"`
 	// Accept the misses in `comparison.missed_held_out`. Without this, the gate objects to the new version.
 	AcceptEscapes bool `protobuf:"varint,70,opt,name=accept_escapes,json=acceptEscapes,proto3" json:"accept_escapes,omitempty"`
+	// The tools that you will teach next. Teaching a finder also teaches the taught checks that depend on its boxes,
+	// unless this list names them.
+	LaterTools    []string `protobuf:"bytes,90,rep,name=later_tools,json=laterTools,proto3" json:"later_tools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1327,6 +1340,13 @@ func (x *TeachCollectionRequest) GetAcceptEscapes() bool {
 	return false
 }
 
+func (x *TeachCollectionRequest) GetLaterTools() []string {
+	if x != nil {
+		return x.LaterTools
+	}
+	return nil
+}
+
 // Says what the model of a new product sees. All positions are in px of the images.
 type NewProduct struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1452,7 +1472,10 @@ type TeachCollectionResponse struct {
 	// The ids of the newly taught decisions that are good, but unlike most other images. Parts like them will pass, so
 	// a person must check that none shows an empty fixture or a bad part. If there are any, `draft` is empty unless the
 	// request has accept_outliers. Repeat the request with the same `job`, so that nothing is trained again.
-	Outliers      []string `protobuf:"bytes,61,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	Outliers []string `protobuf:"bytes,61,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	// The checks that were taught again after this finder, because they depend on its boxes. Their versions are in
+	// `draft` too, and `yaml` already has their changes.
+	Dependents    []*TaughtDependent `protobuf:"bytes,90,rep,name=dependents,proto3" json:"dependents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1585,6 +1608,67 @@ func (x *TeachCollectionResponse) GetOutliers() []string {
 	return nil
 }
 
+func (x *TeachCollectionResponse) GetDependents() []*TaughtDependent {
+	if x != nil {
+		return x.Dependents
+	}
+	return nil
+}
+
+// A check that was taught again because its finder has a new version.
+type TaughtDependent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tool  string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The result of teaching the check. It has no draft of its own.
+	Result        *TeachCollectionResponse `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaughtDependent) Reset() {
+	*x = TaughtDependent{}
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaughtDependent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaughtDependent) ProtoMessage() {}
+
+func (x *TaughtDependent) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaughtDependent.ProtoReflect.Descriptor instead.
+func (*TaughtDependent) Descriptor() ([]byte, []int) {
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *TaughtDependent) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *TaughtDependent) GetResult() *TeachCollectionResponse {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
 // Compares a newly taught version, the candidate, with the active version of its model.
 type TeachingComparison struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1617,7 +1701,7 @@ type TeachingComparison struct {
 
 func (x *TeachingComparison) Reset() {
 	*x = TeachingComparison{}
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1713,7 @@ func (x *TeachingComparison) String() string {
 func (*TeachingComparison) ProtoMessage() {}
 
 func (x *TeachingComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[13]
+	mi := &file_assay_v1_collections_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1726,7 @@ func (x *TeachingComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingComparison.ProtoReflect.Descriptor instead.
 func (*TeachingComparison) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TeachingComparison) GetActiveVersion() string {
@@ -1740,7 +1824,7 @@ type VersionScore struct {
 
 func (x *VersionScore) Reset() {
 	*x = VersionScore{}
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1836,7 @@ func (x *VersionScore) String() string {
 func (*VersionScore) ProtoMessage() {}
 
 func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[14]
+	mi := &file_assay_v1_collections_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1849,7 @@ func (x *VersionScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
 func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *VersionScore) GetFalseCalls() int32 {
@@ -1824,7 +1908,7 @@ type DetectorReport struct {
 
 func (x *DetectorReport) Reset() {
 	*x = DetectorReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1920,7 @@ func (x *DetectorReport) String() string {
 func (*DetectorReport) ProtoMessage() {}
 
 func (x *DetectorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[15]
+	mi := &file_assay_v1_collections_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1933,7 @@ func (x *DetectorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectorReport.ProtoReflect.Descriptor instead.
 func (*DetectorReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DetectorReport) GetClasses() map[string]int32 {
@@ -1934,7 +2018,7 @@ type HeldOutImage struct {
 
 func (x *HeldOutImage) Reset() {
 	*x = HeldOutImage{}
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1946,7 +2030,7 @@ func (x *HeldOutImage) String() string {
 func (*HeldOutImage) ProtoMessage() {}
 
 func (x *HeldOutImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[16]
+	mi := &file_assay_v1_collections_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1959,7 +2043,7 @@ func (x *HeldOutImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldOutImage.ProtoReflect.Descriptor instead.
 func (*HeldOutImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HeldOutImage) GetItem() string {
@@ -2020,7 +2104,7 @@ type ClassReport struct {
 
 func (x *ClassReport) Reset() {
 	*x = ClassReport{}
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2032,7 +2116,7 @@ func (x *ClassReport) String() string {
 func (*ClassReport) ProtoMessage() {}
 
 func (x *ClassReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[17]
+	mi := &file_assay_v1_collections_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2045,7 +2129,7 @@ func (x *ClassReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassReport.ProtoReflect.Descriptor instead.
 func (*ClassReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClassReport) GetClasses() []string {
@@ -2101,7 +2185,7 @@ type ClassRegions struct {
 
 func (x *ClassRegions) Reset() {
 	*x = ClassRegions{}
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2197,7 @@ func (x *ClassRegions) String() string {
 func (*ClassRegions) ProtoMessage() {}
 
 func (x *ClassRegions) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[18]
+	mi := &file_assay_v1_collections_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2210,7 @@ func (x *ClassRegions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRegions.ProtoReflect.Descriptor instead.
 func (*ClassRegions) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClassRegions) GetClass() string {
@@ -2161,7 +2245,7 @@ type ClassExample struct {
 
 func (x *ClassExample) Reset() {
 	*x = ClassExample{}
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2257,7 @@ func (x *ClassExample) String() string {
 func (*ClassExample) ProtoMessage() {}
 
 func (x *ClassExample) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[19]
+	mi := &file_assay_v1_collections_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2270,7 @@ func (x *ClassExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassExample.ProtoReflect.Descriptor instead.
 func (*ClassExample) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClassExample) GetItem() string {
@@ -2235,7 +2319,7 @@ type ClassPair struct {
 
 func (x *ClassPair) Reset() {
 	*x = ClassPair{}
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2331,7 @@ func (x *ClassPair) String() string {
 func (*ClassPair) ProtoMessage() {}
 
 func (x *ClassPair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[20]
+	mi := &file_assay_v1_collections_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2344,7 @@ func (x *ClassPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassPair.ProtoReflect.Descriptor instead.
 func (*ClassPair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ClassPair) GetFirst() string {
@@ -2294,7 +2378,7 @@ type WidenLimitsRequest struct {
 
 func (x *WidenLimitsRequest) Reset() {
 	*x = WidenLimitsRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +2390,7 @@ func (x *WidenLimitsRequest) String() string {
 func (*WidenLimitsRequest) ProtoMessage() {}
 
 func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[21]
+	mi := &file_assay_v1_collections_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +2403,7 @@ func (x *WidenLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsRequest.ProtoReflect.Descriptor instead.
 func (*WidenLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WidenLimitsRequest) GetRecipe() string {
@@ -2378,7 +2462,7 @@ type WidenLimitsResponse struct {
 
 func (x *WidenLimitsResponse) Reset() {
 	*x = WidenLimitsResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2474,7 @@ func (x *WidenLimitsResponse) String() string {
 func (*WidenLimitsResponse) ProtoMessage() {}
 
 func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[22]
+	mi := &file_assay_v1_collections_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2487,7 @@ func (x *WidenLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WidenLimitsResponse.ProtoReflect.Descriptor instead.
 func (*WidenLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WidenLimitsResponse) GetLimits() []*WiderLimit {
@@ -2472,7 +2556,7 @@ type WiderLimit struct {
 
 func (x *WiderLimit) Reset() {
 	*x = WiderLimit{}
-	mi := &file_assay_v1_collections_proto_msgTypes[23]
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +2568,7 @@ func (x *WiderLimit) String() string {
 func (*WiderLimit) ProtoMessage() {}
 
 func (x *WiderLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[23]
+	mi := &file_assay_v1_collections_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +2581,7 @@ func (x *WiderLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WiderLimit.ProtoReflect.Descriptor instead.
 func (*WiderLimit) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WiderLimit) GetKey() string {
@@ -2543,7 +2627,7 @@ type CollectImagesRequest struct {
 
 func (x *CollectImagesRequest) Reset() {
 	*x = CollectImagesRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2639,7 @@ func (x *CollectImagesRequest) String() string {
 func (*CollectImagesRequest) ProtoMessage() {}
 
 func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[24]
+	mi := &file_assay_v1_collections_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2652,7 @@ func (x *CollectImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesRequest.ProtoReflect.Descriptor instead.
 func (*CollectImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CollectImagesRequest) GetRecipe() string {
@@ -2607,7 +2691,7 @@ type CollectImagesResponse struct {
 
 func (x *CollectImagesResponse) Reset() {
 	*x = CollectImagesResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +2703,7 @@ func (x *CollectImagesResponse) String() string {
 func (*CollectImagesResponse) ProtoMessage() {}
 
 func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[25]
+	mi := &file_assay_v1_collections_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +2716,7 @@ func (x *CollectImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectImagesResponse.ProtoReflect.Descriptor instead.
 func (*CollectImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{26}
 }
 
 type LabelFoldersRequest struct {
@@ -2649,7 +2733,7 @@ type LabelFoldersRequest struct {
 
 func (x *LabelFoldersRequest) Reset() {
 	*x = LabelFoldersRequest{}
-	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	mi := &file_assay_v1_collections_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2661,7 +2745,7 @@ func (x *LabelFoldersRequest) String() string {
 func (*LabelFoldersRequest) ProtoMessage() {}
 
 func (x *LabelFoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[26]
+	mi := &file_assay_v1_collections_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2674,7 +2758,7 @@ func (x *LabelFoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelFoldersRequest.ProtoReflect.Descriptor instead.
 func (*LabelFoldersRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LabelFoldersRequest) GetFiles() []*FolderFile {
@@ -2714,7 +2798,7 @@ type FolderFile struct {
 
 func (x *FolderFile) Reset() {
 	*x = FolderFile{}
-	mi := &file_assay_v1_collections_proto_msgTypes[27]
+	mi := &file_assay_v1_collections_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2810,7 @@ func (x *FolderFile) String() string {
 func (*FolderFile) ProtoMessage() {}
 
 func (x *FolderFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[27]
+	mi := &file_assay_v1_collections_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2823,7 @@ func (x *FolderFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FolderFile.ProtoReflect.Descriptor instead.
 func (*FolderFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FolderFile) GetPath() string {
@@ -2784,7 +2868,7 @@ type LabelFoldersResponse struct {
 
 func (x *LabelFoldersResponse) Reset() {
 	*x = LabelFoldersResponse{}
-	mi := &file_assay_v1_collections_proto_msgTypes[28]
+	mi := &file_assay_v1_collections_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2880,7 @@ func (x *LabelFoldersResponse) String() string {
 func (*LabelFoldersResponse) ProtoMessage() {}
 
 func (x *LabelFoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_collections_proto_msgTypes[28]
+	mi := &file_assay_v1_collections_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2893,7 @@ func (x *LabelFoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelFoldersResponse.ProtoReflect.Descriptor instead.
 func (*LabelFoldersResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_collections_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_collections_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LabelFoldersResponse) GetImages() []*LabelledFile {
@@ -2879,7 +2963,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\bmistakes\x18d \x01(\v2\x12.assay.v1.MistakesR\bmistakes\x1a:\n" +
 	"\fColoursEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xda\x02\n" +
 	"\bMistakes\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\x05R\x03bad\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x12\n" +
@@ -2895,7 +2979,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
 	"of_objects\x18\x15 \x01(\bR\tofObjects\x12\x1f\n" +
 	"\vbad_objects\x18\x16 \x01(\x05R\n" +
-	"badObjects\"\x95\x01\n" +
+	"badObjects\x12\x1f\n" +
+	"\vrefused_bad\x18\x17 \x01(\x05R\n" +
+	"refusedBad\"\x95\x01\n" +
 	"\fSourceCounts\x12-\n" +
 	"\x06source\x18\x01 \x01(\x0e2\x15.assay.v1.ScoreSourceR\x06source\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x18\n" +
@@ -2932,7 +3018,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x19TryCollectionImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft\"\x91\x05\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft\"\xb2\x05\n" +
 	"\x16TeachCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12.\n" +
@@ -2956,7 +3042,9 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x1c\n" +
 	"\tdecisions\x18< \x01(\bR\tdecisions\x12'\n" +
 	"\x0faccept_outliers\x18= \x01(\bR\x0eacceptOutliers\x12%\n" +
-	"\x0eaccept_escapes\x18F \x01(\bR\racceptEscapesB\x10\n" +
+	"\x0eaccept_escapes\x18F \x01(\bR\racceptEscapes\x12\x1f\n" +
+	"\vlater_tools\x18Z \x03(\tR\n" +
+	"laterToolsB\x10\n" +
 	"\x0e_ignore_colourB\r\n" +
 	"\v_whole_crop\"\xe4\x01\n" +
 	"\n" +
@@ -2967,7 +3055,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x06ignore\x18\x04 \x03(\v2\r.assay.v1.BoxR\x06ignore\x12)\n" +
 	"\aoutline\x18\x05 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12#\n" +
 	"\raccept_hidden\x18\x06 \x01(\bR\facceptHiddenB\x06\n" +
-	"\x04_box\"\xfd\x04\n" +
+	"\x04_box\"\xb8\x05\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12(\n" +
 	"\x05model\x18\n" +
@@ -2985,11 +3073,17 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
 	"comparison\x18< \x01(\v2\x1c.assay.v1.TeachingComparisonH\x02R\n" +
 	"comparison\x88\x01\x01\x12\x1a\n" +
-	"\boutliers\x18= \x03(\tR\boutliersB\n" +
+	"\boutliers\x18= \x03(\tR\boutliers\x129\n" +
+	"\n" +
+	"dependents\x18Z \x03(\v2\x19.assay.v1.TaughtDependentR\n" +
+	"dependentsB\n" +
 	"\n" +
 	"\b_classesB\v\n" +
 	"\t_detectorB\r\n" +
-	"\v_comparison\"\x8f\x03\n" +
+	"\v_comparison\"`\n" +
+	"\x0fTaughtDependent\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x129\n" +
+	"\x06result\x18\x02 \x01(\v2!.assay.v1.TeachCollectionResponseR\x06result\"\x8f\x03\n" +
 	"\x12TeachingComparison\x12%\n" +
 	"\x0eactive_version\x18\x01 \x01(\tR\ractiveVersion\x12\x19\n" +
 	"\bnew_good\x18\x02 \x01(\x05R\anewGood\x12\x17\n" +
@@ -3132,7 +3226,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -3149,114 +3243,117 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*TeachCollectionRequest)(nil),     // 12: assay.v1.TeachCollectionRequest
 	(*NewProduct)(nil),                 // 13: assay.v1.NewProduct
 	(*TeachCollectionResponse)(nil),    // 14: assay.v1.TeachCollectionResponse
-	(*TeachingComparison)(nil),         // 15: assay.v1.TeachingComparison
-	(*VersionScore)(nil),               // 16: assay.v1.VersionScore
-	(*DetectorReport)(nil),             // 17: assay.v1.DetectorReport
-	(*HeldOutImage)(nil),               // 18: assay.v1.HeldOutImage
-	(*ClassReport)(nil),                // 19: assay.v1.ClassReport
-	(*ClassRegions)(nil),               // 20: assay.v1.ClassRegions
-	(*ClassExample)(nil),               // 21: assay.v1.ClassExample
-	(*ClassPair)(nil),                  // 22: assay.v1.ClassPair
-	(*WidenLimitsRequest)(nil),         // 23: assay.v1.WidenLimitsRequest
-	(*WidenLimitsResponse)(nil),        // 24: assay.v1.WidenLimitsResponse
-	(*WiderLimit)(nil),                 // 25: assay.v1.WiderLimit
-	(*CollectImagesRequest)(nil),       // 26: assay.v1.CollectImagesRequest
-	(*CollectImagesResponse)(nil),      // 27: assay.v1.CollectImagesResponse
-	(*LabelFoldersRequest)(nil),        // 28: assay.v1.LabelFoldersRequest
-	(*FolderFile)(nil),                 // 29: assay.v1.FolderFile
-	(*LabelFoldersResponse)(nil),       // 30: assay.v1.LabelFoldersResponse
-	nil,                                // 31: assay.v1.CollectionSummary.ColoursEntry
-	nil,                                // 32: assay.v1.DetectorReport.ClassesEntry
-	nil,                                // 33: assay.v1.DetectorReport.NewCountsEntry
-	(*RecipeRef)(nil),                  // 34: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 35: assay.v1.ModelRef
-	(*Problem)(nil),                    // 36: assay.v1.Problem
-	(ScoreSource)(0),                   // 37: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 38: assay.v1.TestItem
-	(Verdict)(0),                       // 39: assay.v1.Verdict
-	(*Box)(nil),                        // 40: assay.v1.Box
-	(*EditedRecipe)(nil),               // 41: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 42: google.protobuf.Duration
-	(*Point)(nil),                      // 43: assay.v1.Point
-	(*ScreenedImage)(nil),              // 44: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 45: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 46: assay.v1.RuleChange
-	(*PartBox)(nil),                    // 47: assay.v1.PartBox
-	(*LabelledFile)(nil),               // 48: assay.v1.LabelledFile
-	(*GetScoresResponse)(nil),          // 49: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 50: assay.v1.TryImageResponse
+	(*TaughtDependent)(nil),            // 15: assay.v1.TaughtDependent
+	(*TeachingComparison)(nil),         // 16: assay.v1.TeachingComparison
+	(*VersionScore)(nil),               // 17: assay.v1.VersionScore
+	(*DetectorReport)(nil),             // 18: assay.v1.DetectorReport
+	(*HeldOutImage)(nil),               // 19: assay.v1.HeldOutImage
+	(*ClassReport)(nil),                // 20: assay.v1.ClassReport
+	(*ClassRegions)(nil),               // 21: assay.v1.ClassRegions
+	(*ClassExample)(nil),               // 22: assay.v1.ClassExample
+	(*ClassPair)(nil),                  // 23: assay.v1.ClassPair
+	(*WidenLimitsRequest)(nil),         // 24: assay.v1.WidenLimitsRequest
+	(*WidenLimitsResponse)(nil),        // 25: assay.v1.WidenLimitsResponse
+	(*WiderLimit)(nil),                 // 26: assay.v1.WiderLimit
+	(*CollectImagesRequest)(nil),       // 27: assay.v1.CollectImagesRequest
+	(*CollectImagesResponse)(nil),      // 28: assay.v1.CollectImagesResponse
+	(*LabelFoldersRequest)(nil),        // 29: assay.v1.LabelFoldersRequest
+	(*FolderFile)(nil),                 // 30: assay.v1.FolderFile
+	(*LabelFoldersResponse)(nil),       // 31: assay.v1.LabelFoldersResponse
+	nil,                                // 32: assay.v1.CollectionSummary.ColoursEntry
+	nil,                                // 33: assay.v1.DetectorReport.ClassesEntry
+	nil,                                // 34: assay.v1.DetectorReport.NewCountsEntry
+	(*RecipeRef)(nil),                  // 35: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 36: assay.v1.ModelRef
+	(*Problem)(nil),                    // 37: assay.v1.Problem
+	(ScoreSource)(0),                   // 38: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 39: assay.v1.TestItem
+	(Verdict)(0),                       // 40: assay.v1.Verdict
+	(*Box)(nil),                        // 41: assay.v1.Box
+	(*EditedRecipe)(nil),               // 42: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 43: google.protobuf.Duration
+	(*Point)(nil),                      // 44: assay.v1.Point
+	(*ScreenedImage)(nil),              // 45: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 46: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 47: assay.v1.RuleChange
+	(*PartBox)(nil),                    // 48: assay.v1.PartBox
+	(*LabelledFile)(nil),               // 49: assay.v1.LabelledFile
+	(*GetScoresResponse)(nil),          // 50: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 51: assay.v1.TryImageResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	34, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	35, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	35, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	36, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
-	31, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	36, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	32, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
+	37, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
 	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
-	37, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	38, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	38, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	39, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	39, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	37, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	36, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	40, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	40, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	38, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	37, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	41, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	41, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	42, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	42, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	40, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	40, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	43, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	35, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	44, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	45, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	46, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	36, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
-	19, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
-	17, // 29: assay.v1.TeachCollectionResponse.detector:type_name -> assay.v1.DetectorReport
-	15, // 30: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
-	16, // 31: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
-	16, // 32: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
-	32, // 33: assay.v1.DetectorReport.classes:type_name -> assay.v1.DetectorReport.ClassesEntry
-	18, // 34: assay.v1.DetectorReport.held_out:type_name -> assay.v1.HeldOutImage
-	22, // 35: assay.v1.DetectorReport.confused:type_name -> assay.v1.ClassPair
-	33, // 36: assay.v1.DetectorReport.new_counts:type_name -> assay.v1.DetectorReport.NewCountsEntry
-	47, // 37: assay.v1.HeldOutImage.missed:type_name -> assay.v1.PartBox
-	47, // 38: assay.v1.HeldOutImage.extra:type_name -> assay.v1.PartBox
-	47, // 39: assay.v1.HeldOutImage.wrong_class:type_name -> assay.v1.PartBox
-	21, // 40: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
-	22, // 41: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
-	22, // 42: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
-	20, // 43: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
-	40, // 44: assay.v1.ClassExample.object:type_name -> assay.v1.Box
-	25, // 45: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
-	29, // 46: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
-	48, // 47: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
-	48, // 48: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
-	2,  // 49: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 50: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 51: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 52: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 53: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	28, // 54: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
-	23, // 55: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	26, // 56: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 57: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 58: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	49, // 59: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	50, // 60: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 61: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	30, // 62: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
-	24, // 63: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	27, // 64: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	57, // [57:65] is the sub-list for method output_type
-	49, // [49:57] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	43, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	41, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	41, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	44, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	36, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	45, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	46, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	47, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	37, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	20, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
+	18, // 29: assay.v1.TeachCollectionResponse.detector:type_name -> assay.v1.DetectorReport
+	16, // 30: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
+	15, // 31: assay.v1.TeachCollectionResponse.dependents:type_name -> assay.v1.TaughtDependent
+	14, // 32: assay.v1.TaughtDependent.result:type_name -> assay.v1.TeachCollectionResponse
+	17, // 33: assay.v1.TeachingComparison.active:type_name -> assay.v1.VersionScore
+	17, // 34: assay.v1.TeachingComparison.candidate:type_name -> assay.v1.VersionScore
+	33, // 35: assay.v1.DetectorReport.classes:type_name -> assay.v1.DetectorReport.ClassesEntry
+	19, // 36: assay.v1.DetectorReport.held_out:type_name -> assay.v1.HeldOutImage
+	23, // 37: assay.v1.DetectorReport.confused:type_name -> assay.v1.ClassPair
+	34, // 38: assay.v1.DetectorReport.new_counts:type_name -> assay.v1.DetectorReport.NewCountsEntry
+	48, // 39: assay.v1.HeldOutImage.missed:type_name -> assay.v1.PartBox
+	48, // 40: assay.v1.HeldOutImage.extra:type_name -> assay.v1.PartBox
+	48, // 41: assay.v1.HeldOutImage.wrong_class:type_name -> assay.v1.PartBox
+	22, // 42: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
+	23, // 43: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
+	23, // 44: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
+	21, // 45: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
+	41, // 46: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	26, // 47: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
+	30, // 48: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
+	49, // 49: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
+	49, // 50: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
+	2,  // 51: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 52: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 53: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 54: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	12, // 55: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	29, // 56: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
+	24, // 57: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	27, // 58: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 59: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 60: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	50, // 61: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	51, // 62: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	14, // 63: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	31, // 64: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
+	25, // 65: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	28, // 66: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	59, // [59:67] is the sub-list for method output_type
+	51, // [51:59] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -3274,14 +3371,14 @@ func file_assay_v1_collections_proto_init() {
 	file_assay_v1_collections_proto_msgTypes[10].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[11].OneofWrappers = []any{}
 	file_assay_v1_collections_proto_msgTypes[12].OneofWrappers = []any{}
-	file_assay_v1_collections_proto_msgTypes[19].OneofWrappers = []any{}
+	file_assay_v1_collections_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

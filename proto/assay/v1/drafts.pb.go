@@ -127,6 +127,13 @@ const (
 	// Teaching has warned that a model version has learned outliers, or misses held-out defects that the active version
 	// finds, and nobody has accepted that.
 	ObjectionCause_OBJECTION_CAUSE_TEACHING_WARNING ObjectionCause = 70
+	// The new model version lacks images that the active version has learned. They are missing from the collection, and
+	// nobody has withdrawn them.
+	ObjectionCause_OBJECTION_CAUSE_FORGETS_IMAGES ObjectionCause = 80
+	// The false calls on the collection's good images rise by more than a fifth of those images, and by at least three.
+	ObjectionCause_OBJECTION_CAUSE_MORE_FALSE_CALLS ObjectionCause = 81
+	// A taught model would be judged with thresholds that were chosen for another model version.
+	ObjectionCause_OBJECTION_CAUSE_STALE_THRESHOLDS ObjectionCause = 82
 )
 
 // Enum value maps for ObjectionCause.
@@ -154,6 +161,9 @@ var (
 		42: "OBJECTION_CAUSE_OUTDATED_TOOL",
 		60: "OBJECTION_CAUSE_MISLABELLED",
 		70: "OBJECTION_CAUSE_TEACHING_WARNING",
+		80: "OBJECTION_CAUSE_FORGETS_IMAGES",
+		81: "OBJECTION_CAUSE_MORE_FALSE_CALLS",
+		82: "OBJECTION_CAUSE_STALE_THRESHOLDS",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":         0,
@@ -178,6 +188,9 @@ var (
 		"OBJECTION_CAUSE_OUTDATED_TOOL":       42,
 		"OBJECTION_CAUSE_MISLABELLED":         60,
 		"OBJECTION_CAUSE_TEACHING_WARNING":    70,
+		"OBJECTION_CAUSE_FORGETS_IMAGES":      80,
+		"OBJECTION_CAUSE_MORE_FALSE_CALLS":    81,
+		"OBJECTION_CAUSE_STALE_THRESHOLDS":    82,
 	}
 )
 
@@ -1098,7 +1111,10 @@ type Objection struct {
 	// `by_rule` is true, ReleaseDraftRequest.accept lifts the objection for the images that it names.
 	Items []string `protobuf:"bytes,9,rep,name=items,proto3" json:"items,omitempty"`
 	// The serial or the file name of each of `items`, in the same order.
-	ItemNames     []string `protobuf:"bytes,100,rep,name=item_names,json=itemNames,proto3" json:"item_names,omitempty"`
+	ItemNames []string `protobuf:"bytes,100,rep,name=item_names,json=itemNames,proto3" json:"item_names,omitempty"`
+	// The word in ReleaseDraftRequest.accept that lifts this objection alone: false-calls, forgotten-images or
+	// thresholds. It is empty if the objection cannot be accepted as a whole.
+	Consent       string `protobuf:"bytes,101,opt,name=consent,proto3" json:"consent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1201,6 +1217,13 @@ func (x *Objection) GetItemNames() []string {
 		return x.ItemNames
 	}
 	return nil
+}
+
+func (x *Objection) GetConsent() string {
+	if x != nil {
+		return x.Consent
+	}
+	return ""
 }
 
 type DiscardDraftRequest struct {
@@ -1321,6 +1344,7 @@ type ReleaseDraftRequest struct {
 	// The bad images that the draft may newly miss, each by its id in Objection.items, or by its name in
 	// Objection.item_names if no other of those images has that name. The consent holds for this release only, and the
 	// audit log records it. The images stay bad, and a release rule counts them as missed.
+	// An entry may also be the word in Objection.consent, which lifts that objection and no other.
 	Accept        []string `protobuf:"bytes,100,rep,name=accept,proto3" json:"accept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1855,7 +1879,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12@\n" +
 	"\x12unchecked_problems\x18\x06 \x03(\v2\x11.assay.v1.ProblemR\x11uncheckedProblems\x12'\n" +
-	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xab\x02\n" +
+	"\x05notes\x18\a \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xc5\x02\n" +
 	"\tObjection\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
@@ -1867,7 +1891,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\aproblem\x18\b \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x14\n" +
 	"\x05items\x18\t \x03(\tR\x05items\x12\x1d\n" +
 	"\n" +
-	"item_names\x18d \x03(\tR\titemNames\"M\n" +
+	"item_names\x18d \x03(\tR\titemNames\x12\x18\n" +
+	"\aconsent\x18e \x01(\tR\aconsent\"M\n" +
 	"\x13DiscardDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
@@ -1915,7 +1940,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\x91\x06\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\x81\a\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1939,7 +1964,10 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"#OBJECTION_CAUSE_OTHER_PREPROCESSING\x10)\x12!\n" +
 	"\x1dOBJECTION_CAUSE_OUTDATED_TOOL\x10*\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_MISLABELLED\x10<\x12$\n" +
-	" OBJECTION_CAUSE_TEACHING_WARNING\x10F2\x91\a\n" +
+	" OBJECTION_CAUSE_TEACHING_WARNING\x10F\x12\"\n" +
+	"\x1eOBJECTION_CAUSE_FORGETS_IMAGES\x10P\x12$\n" +
+	" OBJECTION_CAUSE_MORE_FALSE_CALLS\x10Q\x12$\n" +
+	" OBJECTION_CAUSE_STALE_THRESHOLDS\x10R2\x91\a\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +

@@ -390,6 +390,7 @@ func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 		m.Objections = append(m.Objections, &assayv1.Objection{
 			Recipe:  o.Recipe,
 			Cause:   proto.EnumByName[assayv1.ObjectionCause](o.Cause),
+			Consent: o.Consent,
 			Text:    o.Text,
 			ByRule:  o.ByRule,
 			Count:   int32(o.Count),
