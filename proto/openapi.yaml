@@ -2108,7 +2108,7 @@ paths:
     post:
       tags:
         - Containments
-      description: Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until ApplyContainment is called. The dry run expires after a day.
+      description: Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until ApplyContainment is called. The dry run expires after a day. Returns FAILED_PRECONDITION if the given lot, line, station or recipes match no part. The message then names similar ones.
       operationId: createContainment
       requestBody:
         content:
@@ -9670,7 +9670,7 @@ components:
           description: A UUID that stays the same from raising to clearing.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield or expiry_corrected. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected or rollback_passes_defects. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -9729,7 +9729,7 @@ components:
       properties:
         kind:
           type: string
-          description: The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed and expiry_corrected cannot be configured.
+          description: The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed, expiry_corrected and rollback_passes_defects cannot be configured.
         line:
           type: string
           description: The line and station to which the rule applies. Empty means all. If several rules match, the most specific one wins.
@@ -10018,6 +10018,16 @@ components:
           type: string
           format: date-time
           nullable: true
+        imageTaken:
+          type: string
+          description: The earliest time at which the known part's image can have been taken. Absent unless the origin is known_part, and in a confirmation from before Assay 0.7.0.
+          format: date-time
+          nullable: true
+        readings:
+          type: array
+          items:
+            $ref: '#/components/schemas/KnownPartReading'
+          description: What the camera measured on the known part. The binding holds only for tolerances that allow these errors.
       description: Records that a tool's constants, such as its scale, are valid for a camera.
       required:
         - recipe
@@ -10027,6 +10037,8 @@ components:
         - origin
         - by
         - at
+        - imageTaken
+        - readings
     BlockingBoard:
       type: object
       properties:
@@ -11561,7 +11573,7 @@ components:
       properties:
         result:
           type: string
-          description: The id of the result that shows the known good part. It determines the recipe, camera and view. The result must be at most two hours old, and may come from production or setup mode.
+          description: The id of the result that shows the known good part. It determines the recipe, camera and view. The image must have been taken in the last two hours, and may come from production or setup mode.
         trueValues:
           type: object
           additionalProperties:
@@ -11656,6 +11668,10 @@ components:
             - $ref: '#/components/schemas/ContainmentCount'
           description: The frames that are waiting to be inspected again. If the containment has been applied, the interlock refuses their parts during that wait.
           nullable: true
+        examinedParts:
+          type: integer
+          description: The number of parts in the scope that the search has found so far, whether or not they are affected. It is absent in a containment from before Assay 0.7.0.
+          format: int32
       required:
         - id
         - scope
@@ -11772,6 +11788,9 @@ components:
           items:
             type: string
           description: Restricts the search to these production lines. The node fills this in if the caller may access only certain lines.
+        expiry:
+          type: string
+          description: Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has passed against this earlier date, such as 2029-01-31. It is ignored in a request.
       description: Selects the frames to search for wrongly passed parts. Empty fields match everything, but either `from` or `lot` is required.
       required:
         - line
@@ -11781,6 +11800,7 @@ components:
         - from
         - to
         - lines
+        - expiry
     ContainmentState:
       description: |-
         - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.
@@ -12529,9 +12549,13 @@ components:
           type: integer
           description: The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the database could not count them in time. Frames that are still on their way to the database are not counted.
           format: int64
+        containment:
+          type: string
+          description: The id of the containment that holds the parts which a check has passed against that date. Undo it to withdraw the holds. It is empty if no check verifies the lot's expiry.
       description: An expiry date that a later job order has corrected.
       required:
         - expiry
+        - containment
     Edge:
       type: object
       properties:
@@ -12629,6 +12653,8 @@ components:
         needsReason:
           type: boolean
           description: True if a change of a test set was refused because it has no reason.
+        problem:
+          $ref: '#/components/schemas/Problem'
         held:
           type: object
           description: Present if the gate has refused a change, and has kept it as a draft.
@@ -14465,6 +14491,22 @@ components:
         - revoked
         - by
         - at
+    KnownPartReading:
+      type: object
+      properties:
+        region:
+          type: string
+        measured:
+          type: number
+          format: double
+        trueValue:
+          type: number
+          format: double
+      description: One measurement of a known part. Its error is `measured` minus `true_value`.
+      required:
+        - region
+        - measured
+        - trueValue
     LabelFoldersRequest:
       type: object
       properties:
@@ -21280,7 +21322,7 @@ components:
           type: string
         cause:
           type: string
-          description: 'Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade.'
+          description: 'Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, error_too_large, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade.'
         knownValue:
           type: string
           description: The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough.

@@ -23,7 +23,7 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 6
+	sharedSchemaVersion = 7
 	// previousRelease is the oldest version of Assay whose data this program opens, and previousSchemaVersion is the
 	// version of its schema.
 	previousRelease       = "0.5.0"

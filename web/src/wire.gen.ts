@@ -605,7 +605,7 @@ export interface paths {
         put?: never;
         /**
          * Create containment
-         * @description Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until ApplyContainment is called. The dry run expires after a day.
+         * @description Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until ApplyContainment is called. The dry run expires after a day. Returns FAILED_PRECONDITION if the given lot, line, station or recipes match no part. The message then names similar ones.
          */
         post: operations["createContainment"];
         delete?: never;
@@ -3821,7 +3821,7 @@ export interface components {
         Alarm: {
             /** @description A UUID that stays the same from raising to clearing. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield or expiry_corrected. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected or rollback_passes_defects. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all stations. */
@@ -3855,7 +3855,7 @@ export interface components {
         };
         /** @description Configures one kind of alarm, or turns it off. A limit of 0 selects the default. Each kind uses only some of the limits, and setting any other is an error. */
         AlarmRule: {
-            /** @description The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed and expiry_corrected cannot be configured. */
+            /** @description The kind of alarm, as in Alarm.kind. The kinds challenge_overdue, challenge_failed, expiry_corrected and rollback_passes_defects cannot be configured. */
             kind: string;
             /** @description The line and station to which the rule applies. Empty means all. If several rules match, the most specific one wins. */
             line: string;
@@ -4037,6 +4037,13 @@ export interface components {
             by: string;
             /** Format: date-time */
             at: string | null;
+            /**
+             * Format: date-time
+             * @description The earliest time at which the known part's image can have been taken. Absent unless the origin is known_part, and in a confirmation from before Assay 0.7.0.
+             */
+            imageTaken: string | null;
+            /** @description What the camera measured on the known part. The binding holds only for tolerances that allow these errors. */
+            readings: components["schemas"]["KnownPartReading"][];
         };
         /** @description A board that blocks a conveyor. */
         BlockingBoard: {
@@ -4905,7 +4912,7 @@ export interface components {
             wasPending: boolean;
         };
         ConfirmToolsRequest: {
-            /** @description The id of the result that shows the known good part. It determines the recipe, camera and view. The result must be at most two hours old, and may come from production or setup mode. */
+            /** @description The id of the result that shows the known good part. It determines the recipe, camera and view. The image must have been taken in the last two hours, and may come from production or setup mode. */
             result?: string;
             /** @description The part's true measurements, keyed by region name. At least one is needed for each tool that has an UnconfirmedRegion.known_value. */
             trueValues?: {
@@ -4948,6 +4955,11 @@ export interface components {
             awayNodes: string[];
             /** @description The frames that are waiting to be inspected again. If the containment has been applied, the interlock refuses their parts during that wait. */
             pending: components["schemas"]["ContainmentCount"] | null;
+            /**
+             * Format: int32
+             * @description The number of parts in the scope that the search has found so far, whether or not they are affected. It is absent in a containment from before Assay 0.7.0.
+             */
+            examinedParts?: number;
         };
         /** @description Counts the suspect frames of one ContainmentKind, and their parts. A part is counted under every kind that its frames have. */
         ContainmentCount: {
@@ -5006,6 +5018,8 @@ export interface components {
             to: string | null;
             /** @description Restricts the search to these production lines. The node fills this in if the caller may access only certain lines. */
             lines: string[];
+            /** @description Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has passed against this earlier date, such as 2029-01-31. It is ignored in a request. */
+            expiry: string;
         };
         /**
          * @description - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.
@@ -5417,6 +5431,8 @@ export interface components {
              * @description The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the database could not count them in time. Frames that are still on their way to the database are not counted.
              */
             passedParts?: number;
+            /** @description The id of the containment that holds the parts which a check has passed against that date. Undo it to withdraw the holds. It is empty if no check verifies the lot's expiry. */
+            containment: string;
         };
         /** @description A straight edge or a circle, in pixels of the frame. */
         Edge: {
@@ -5471,6 +5487,7 @@ export interface components {
             message: string;
             /** @description True if a change of a test set was refused because it has no reason. */
             needsReason?: boolean;
+            problem?: components["schemas"]["Problem"];
             /** @description Present if the gate has refused a change, and has kept it as a draft. */
             held?: {
                 /** @description The draft's id. */
@@ -6462,6 +6479,14 @@ export interface components {
             by: string;
             /** Format: date-time */
             at: string | null;
+        };
+        /** @description One measurement of a known part. Its error is `measured` minus `true_value`. */
+        KnownPartReading: {
+            region: string;
+            /** Format: double */
+            measured: number;
+            /** Format: double */
+            trueValue: number;
         };
         LabelFoldersRequest: {
             /** @description At most 20,000 files. */
@@ -10264,7 +10289,7 @@ export interface components {
         UnconfirmedRegion: {
             name: string;
             tool: string;
-            /** @description Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade. */
+            /** @description Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed, camera_replaced, camera_moved, error_too_large, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then, except if the cause is upgrade. */
             cause: string;
             /** @description The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough. */
             knownValue: string;
@@ -10805,6 +10830,7 @@ export type IssueCertificateResponse = components['schemas']['IssueCertificateRe
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
+export type KnownPartReading = components['schemas']['KnownPartReading'];
 export type LabelFoldersRequest = components['schemas']['LabelFoldersRequest'];
 export type LabelFoldersResponse = components['schemas']['LabelFoldersResponse'];
 export type LabelledFile = components['schemas']['LabelledFile'];

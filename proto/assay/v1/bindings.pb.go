@@ -35,8 +35,13 @@ type Binding struct {
 	// How the tool came to be accepted for this camera: first_use, own_image, master, known_part or upgrade.
 	Origin string `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"`
 	// Who confirmed the tool. Empty unless the origin is known_part.
-	By            string                 `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	By string                 `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
+	At *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	// The earliest time at which the known part's image can have been taken. Absent unless the origin is known_part, and
+	// in a confirmation from before Assay 0.7.0.
+	ImageTaken *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=image_taken,json=imageTaken,proto3" json:"image_taken,omitempty"`
+	// What the camera measured on the known part. The binding holds only for tolerances that allow these errors.
+	Readings      []*KnownPartReading `protobuf:"bytes,9,rep,name=readings,proto3" json:"readings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -120,6 +125,81 @@ func (x *Binding) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Binding) GetImageTaken() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ImageTaken
+	}
+	return nil
+}
+
+func (x *Binding) GetReadings() []*KnownPartReading {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
+// One measurement of a known part. Its error is `measured` minus `true_value`.
+type KnownPartReading struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Measured      float64                `protobuf:"fixed64,2,opt,name=measured,proto3" json:"measured,omitempty"`
+	TrueValue     float64                `protobuf:"fixed64,3,opt,name=true_value,json=trueValue,proto3" json:"true_value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnownPartReading) Reset() {
+	*x = KnownPartReading{}
+	mi := &file_assay_v1_bindings_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownPartReading) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownPartReading) ProtoMessage() {}
+
+func (x *KnownPartReading) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_bindings_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownPartReading.ProtoReflect.Descriptor instead.
+func (*KnownPartReading) Descriptor() ([]byte, []int) {
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *KnownPartReading) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *KnownPartReading) GetMeasured() float64 {
+	if x != nil {
+		return x.Measured
+	}
+	return 0
+}
+
+func (x *KnownPartReading) GetTrueValue() float64 {
+	if x != nil {
+		return x.TrueValue
+	}
+	return 0
+}
+
 // An image for which some of the recipe's tools still need checking against a known good part. Only the latest image of
 // each camera and view is listed.
 type UnconfirmedImage struct {
@@ -137,7 +217,7 @@ type UnconfirmedImage struct {
 
 func (x *UnconfirmedImage) Reset() {
 	*x = UnconfirmedImage{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[1]
+	mi := &file_assay_v1_bindings_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -149,7 +229,7 @@ func (x *UnconfirmedImage) String() string {
 func (*UnconfirmedImage) ProtoMessage() {}
 
 func (x *UnconfirmedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[1]
+	mi := &file_assay_v1_bindings_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -162,7 +242,7 @@ func (x *UnconfirmedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnconfirmedImage.ProtoReflect.Descriptor instead.
 func (*UnconfirmedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *UnconfirmedImage) GetResult() string {
@@ -206,8 +286,8 @@ type UnconfirmedRegion struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Tool  string                 `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
 	// Why the tool needs confirming: other_camera, from_file, edited, imported, optics_changed, settings_changed,
-	// camera_replaced, camera_moved, restored, no_calibration or upgrade. The tool gives UNDETERMINED until then,
-	// except if the cause is upgrade.
+	// camera_replaced, camera_moved, error_too_large, restored, no_calibration or upgrade. The tool gives UNDETERMINED
+	// until then, except if the cause is upgrade.
 	Cause string `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The name of the measurement for which ConfirmTools needs the true value. If empty, any good part is enough.
 	KnownValue string `protobuf:"bytes,4,opt,name=known_value,json=knownValue,proto3" json:"known_value,omitempty"`
@@ -219,7 +299,7 @@ type UnconfirmedRegion struct {
 
 func (x *UnconfirmedRegion) Reset() {
 	*x = UnconfirmedRegion{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[2]
+	mi := &file_assay_v1_bindings_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -231,7 +311,7 @@ func (x *UnconfirmedRegion) String() string {
 func (*UnconfirmedRegion) ProtoMessage() {}
 
 func (x *UnconfirmedRegion) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[2]
+	mi := &file_assay_v1_bindings_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -244,7 +324,7 @@ func (x *UnconfirmedRegion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnconfirmedRegion.ProtoReflect.Descriptor instead.
 func (*UnconfirmedRegion) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UnconfirmedRegion) GetName() string {
@@ -292,7 +372,7 @@ type ListBindingsRequest struct {
 
 func (x *ListBindingsRequest) Reset() {
 	*x = ListBindingsRequest{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[3]
+	mi := &file_assay_v1_bindings_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -304,7 +384,7 @@ func (x *ListBindingsRequest) String() string {
 func (*ListBindingsRequest) ProtoMessage() {}
 
 func (x *ListBindingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[3]
+	mi := &file_assay_v1_bindings_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -317,7 +397,7 @@ func (x *ListBindingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBindingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBindingsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListBindingsRequest) GetLine() string {
@@ -348,7 +428,7 @@ type ListBindingsResponse struct {
 
 func (x *ListBindingsResponse) Reset() {
 	*x = ListBindingsResponse{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[4]
+	mi := &file_assay_v1_bindings_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -360,7 +440,7 @@ func (x *ListBindingsResponse) String() string {
 func (*ListBindingsResponse) ProtoMessage() {}
 
 func (x *ListBindingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[4]
+	mi := &file_assay_v1_bindings_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -373,7 +453,7 @@ func (x *ListBindingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBindingsResponse.ProtoReflect.Descriptor instead.
 func (*ListBindingsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListBindingsResponse) GetBindings() []*Binding {
@@ -399,8 +479,8 @@ func (x *ListBindingsResponse) GetAutoBrightnessCameras() []string {
 
 type ConfirmToolsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the result that shows the known good part. It determines the recipe, camera and view. The result must be
-	// at most two hours old, and may come from production or setup mode.
+	// The id of the result that shows the known good part. It determines the recipe, camera and view. The image must have
+	// been taken in the last two hours, and may come from production or setup mode.
 	Result string `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	// The part's true measurements, keyed by region name. At least one is needed for each tool that has an
 	// UnconfirmedRegion.known_value.
@@ -413,7 +493,7 @@ type ConfirmToolsRequest struct {
 
 func (x *ConfirmToolsRequest) Reset() {
 	*x = ConfirmToolsRequest{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[5]
+	mi := &file_assay_v1_bindings_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -425,7 +505,7 @@ func (x *ConfirmToolsRequest) String() string {
 func (*ConfirmToolsRequest) ProtoMessage() {}
 
 func (x *ConfirmToolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[5]
+	mi := &file_assay_v1_bindings_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -438,7 +518,7 @@ func (x *ConfirmToolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmToolsRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmToolsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ConfirmToolsRequest) GetResult() string {
@@ -476,7 +556,7 @@ type ConfirmToolsResponse struct {
 
 func (x *ConfirmToolsResponse) Reset() {
 	*x = ConfirmToolsResponse{}
-	mi := &file_assay_v1_bindings_proto_msgTypes[6]
+	mi := &file_assay_v1_bindings_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +568,7 @@ func (x *ConfirmToolsResponse) String() string {
 func (*ConfirmToolsResponse) ProtoMessage() {}
 
 func (x *ConfirmToolsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_bindings_proto_msgTypes[6]
+	mi := &file_assay_v1_bindings_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +581,7 @@ func (x *ConfirmToolsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmToolsResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmToolsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_bindings_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ConfirmToolsResponse) GetBindings() []*Binding {
@@ -529,7 +609,7 @@ var File_assay_v1_bindings_proto protoreflect.FileDescriptor
 
 const file_assay_v1_bindings_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/bindings.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x01\n" +
+	"\x17assay/v1/bindings.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaa\x02\n" +
 	"\aBinding\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x12\n" +
@@ -537,7 +617,15 @@ const file_assay_v1_bindings_proto_rawDesc = "" +
 	"\x06camera\x18\x04 \x01(\tR\x06camera\x12\x16\n" +
 	"\x06origin\x18\x05 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12*\n" +
-	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa5\x01\n" +
+	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12;\n" +
+	"\vimage_taken\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"imageTaken\x126\n" +
+	"\breadings\x18\t \x03(\v2\x1a.assay.v1.KnownPartReadingR\breadings\"e\n" +
+	"\x10KnownPartReading\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1a\n" +
+	"\bmeasured\x18\x02 \x01(\x01R\bmeasured\x12\x1d\n" +
+	"\n" +
+	"true_value\x18\x03 \x01(\x01R\ttrueValue\"\xa5\x01\n" +
 	"\x10UnconfirmedImage\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12\x16\n" +
@@ -586,36 +674,39 @@ func file_assay_v1_bindings_proto_rawDescGZIP() []byte {
 	return file_assay_v1_bindings_proto_rawDescData
 }
 
-var file_assay_v1_bindings_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_assay_v1_bindings_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_bindings_proto_goTypes = []any{
 	(*Binding)(nil),               // 0: assay.v1.Binding
-	(*UnconfirmedImage)(nil),      // 1: assay.v1.UnconfirmedImage
-	(*UnconfirmedRegion)(nil),     // 2: assay.v1.UnconfirmedRegion
-	(*ListBindingsRequest)(nil),   // 3: assay.v1.ListBindingsRequest
-	(*ListBindingsResponse)(nil),  // 4: assay.v1.ListBindingsResponse
-	(*ConfirmToolsRequest)(nil),   // 5: assay.v1.ConfirmToolsRequest
-	(*ConfirmToolsResponse)(nil),  // 6: assay.v1.ConfirmToolsResponse
-	nil,                           // 7: assay.v1.ConfirmToolsRequest.TrueValuesEntry
-	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
-	(*Problem)(nil),               // 9: assay.v1.Problem
+	(*KnownPartReading)(nil),      // 1: assay.v1.KnownPartReading
+	(*UnconfirmedImage)(nil),      // 2: assay.v1.UnconfirmedImage
+	(*UnconfirmedRegion)(nil),     // 3: assay.v1.UnconfirmedRegion
+	(*ListBindingsRequest)(nil),   // 4: assay.v1.ListBindingsRequest
+	(*ListBindingsResponse)(nil),  // 5: assay.v1.ListBindingsResponse
+	(*ConfirmToolsRequest)(nil),   // 6: assay.v1.ConfirmToolsRequest
+	(*ConfirmToolsResponse)(nil),  // 7: assay.v1.ConfirmToolsResponse
+	nil,                           // 8: assay.v1.ConfirmToolsRequest.TrueValuesEntry
+	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
+	(*Problem)(nil),               // 10: assay.v1.Problem
 }
 var file_assay_v1_bindings_proto_depIdxs = []int32{
-	8, // 0: assay.v1.Binding.at:type_name -> google.protobuf.Timestamp
-	2, // 1: assay.v1.UnconfirmedImage.regions:type_name -> assay.v1.UnconfirmedRegion
-	0, // 2: assay.v1.ListBindingsResponse.bindings:type_name -> assay.v1.Binding
-	1, // 3: assay.v1.ListBindingsResponse.unconfirmed:type_name -> assay.v1.UnconfirmedImage
-	7, // 4: assay.v1.ConfirmToolsRequest.true_values:type_name -> assay.v1.ConfirmToolsRequest.TrueValuesEntry
-	0, // 5: assay.v1.ConfirmToolsResponse.bindings:type_name -> assay.v1.Binding
-	9, // 6: assay.v1.ConfirmToolsResponse.nodes_behind:type_name -> assay.v1.Problem
-	3, // 7: assay.v1.BindingService.ListBindings:input_type -> assay.v1.ListBindingsRequest
-	5, // 8: assay.v1.BindingService.ConfirmTools:input_type -> assay.v1.ConfirmToolsRequest
-	4, // 9: assay.v1.BindingService.ListBindings:output_type -> assay.v1.ListBindingsResponse
-	6, // 10: assay.v1.BindingService.ConfirmTools:output_type -> assay.v1.ConfirmToolsResponse
-	9, // [9:11] is the sub-list for method output_type
-	7, // [7:9] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	9,  // 0: assay.v1.Binding.at:type_name -> google.protobuf.Timestamp
+	9,  // 1: assay.v1.Binding.image_taken:type_name -> google.protobuf.Timestamp
+	1,  // 2: assay.v1.Binding.readings:type_name -> assay.v1.KnownPartReading
+	3,  // 3: assay.v1.UnconfirmedImage.regions:type_name -> assay.v1.UnconfirmedRegion
+	0,  // 4: assay.v1.ListBindingsResponse.bindings:type_name -> assay.v1.Binding
+	2,  // 5: assay.v1.ListBindingsResponse.unconfirmed:type_name -> assay.v1.UnconfirmedImage
+	8,  // 6: assay.v1.ConfirmToolsRequest.true_values:type_name -> assay.v1.ConfirmToolsRequest.TrueValuesEntry
+	0,  // 7: assay.v1.ConfirmToolsResponse.bindings:type_name -> assay.v1.Binding
+	10, // 8: assay.v1.ConfirmToolsResponse.nodes_behind:type_name -> assay.v1.Problem
+	4,  // 9: assay.v1.BindingService.ListBindings:input_type -> assay.v1.ListBindingsRequest
+	6,  // 10: assay.v1.BindingService.ConfirmTools:input_type -> assay.v1.ConfirmToolsRequest
+	5,  // 11: assay.v1.BindingService.ListBindings:output_type -> assay.v1.ListBindingsResponse
+	7,  // 12: assay.v1.BindingService.ConfirmTools:output_type -> assay.v1.ConfirmToolsResponse
+	11, // [11:13] is the sub-list for method output_type
+	9,  // [9:11] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_bindings_proto_init() }
@@ -631,7 +722,7 @@ func file_assay_v1_bindings_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_bindings_proto_rawDesc), len(file_assay_v1_bindings_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -161,7 +161,10 @@ type ContainmentScope struct {
 	// The end of the time range, exclusive. It is capped at the time when the containment was created.
 	To *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
 	// Restricts the search to these production lines. The node fills this in if the caller may access only certain lines.
-	Lines         []string `protobuf:"bytes,7,rep,name=lines,proto3" json:"lines,omitempty"`
+	Lines []string `protobuf:"bytes,7,rep,name=lines,proto3" json:"lines,omitempty"`
+	// Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has
+	// passed against this earlier date, such as 2029-01-31. It is ignored in a request.
+	Expiry        string `protobuf:"bytes,8,opt,name=expiry,proto3" json:"expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -243,6 +246,13 @@ func (x *ContainmentScope) GetLines() []string {
 		return x.Lines
 	}
 	return nil
+}
+
+func (x *ContainmentScope) GetExpiry() string {
+	if x != nil {
+		return x.Expiry
+	}
+	return ""
 }
 
 type ContainmentStep struct {
@@ -401,7 +411,10 @@ type Containment struct {
 	AwayNodes []string `protobuf:"bytes,12,rep,name=away_nodes,json=awayNodes,proto3" json:"away_nodes,omitempty"`
 	// The frames that are waiting to be inspected again. If the containment has been applied, the interlock refuses their
 	// parts during that wait.
-	Pending       *ContainmentCount `protobuf:"bytes,13,opt,name=pending,proto3" json:"pending,omitempty"`
+	Pending *ContainmentCount `protobuf:"bytes,13,opt,name=pending,proto3" json:"pending,omitempty"`
+	// The number of parts in the scope that the search has found so far, whether or not they are affected. It is absent
+	// in a containment from before Assay 0.7.0.
+	ExaminedParts *int32 `protobuf:"varint,14,opt,name=examined_parts,json=examinedParts,proto3,oneof" json:"examined_parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -525,6 +538,13 @@ func (x *Containment) GetPending() *ContainmentCount {
 		return x.Pending
 	}
 	return nil
+}
+
+func (x *Containment) GetExaminedParts() int32 {
+	if x != nil && x.ExaminedParts != nil {
+		return *x.ExaminedParts
+	}
+	return 0
 }
 
 type ContainmentItem struct {
@@ -1122,7 +1142,7 @@ var File_assay_v1_containments_proto protoreflect.FileDescriptor
 
 const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xde\x01\n" +
+	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf6\x01\n" +
 	"\x10ContainmentScope\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1130,7 +1150,8 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\arecipes\x18\x04 \x03(\tR\arecipes\x12.\n" +
 	"\x04from\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\a \x03(\tR\x05lines\"i\n" +
+	"\x05lines\x18\a \x03(\tR\x05lines\x12\x16\n" +
+	"\x06expiry\x18\b \x01(\tR\x06expiry\"i\n" +
 	"\x0fContainmentStep\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12.\n" +
@@ -1140,7 +1161,7 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x05parts\x18\x02 \x01(\x05R\x05parts\x120\n" +
 	"\x14parts_without_serial\x18\x03 \x01(\x05R\x12partsWithoutSerial\x12\x1f\n" +
 	"\vheld_frames\x18\x04 \x01(\x05R\n" +
-	"heldFrames\"\xc1\x04\n" +
+	"heldFrames\"\x80\x05\n" +
 	"\vContainment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x120\n" +
 	"\x05scope\x18\x02 \x01(\v2\x1a.assay.v1.ContainmentScopeR\x05scope\x12\x1d\n" +
@@ -1157,7 +1178,9 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\bunjudged\x18\v \x01(\v2\x1a.assay.v1.ContainmentCountR\bunjudged\x12\x1d\n" +
 	"\n" +
 	"away_nodes\x18\f \x03(\tR\tawayNodes\x124\n" +
-	"\apending\x18\r \x01(\v2\x1a.assay.v1.ContainmentCountR\apending\"\xac\x02\n" +
+	"\apending\x18\r \x01(\v2\x1a.assay.v1.ContainmentCountR\apending\x12*\n" +
+	"\x0eexamined_parts\x18\x0e \x01(\x05H\x00R\rexaminedParts\x88\x01\x01B\x11\n" +
+	"\x0f_examined_parts\"\xac\x02\n" +
 	"\x0fContainmentItem\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.assay.v1.ContainmentKindR\x04kind\x12\x10\n" +
@@ -1299,6 +1322,7 @@ func file_assay_v1_containments_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_containments_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -38,6 +38,8 @@ const (
 type ContainmentServiceClient interface {
 	// Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until
 	// ApplyContainment is called. The dry run expires after a day.
+	// Returns FAILED_PRECONDITION if the given lot, line, station or recipes match no part. The message then names similar
+	// ones.
 	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
 	// Returns a containment with its counts.
 	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
@@ -132,6 +134,8 @@ func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *Undo
 type ContainmentServiceServer interface {
 	// Starts a search for frames that may have passed wrongly. This is a dry run, so nothing is put on hold until
 	// ApplyContainment is called. The dry run expires after a day.
+	// Returns FAILED_PRECONDITION if the given lot, line, station or recipes match no part. The message then names similar
+	// ones.
 	CreateContainment(context.Context, *CreateContainmentRequest) (*Containment, error)
 	// Returns a containment with its counts.
 	GetContainment(context.Context, *GetContainmentRequest) (*Containment, error)

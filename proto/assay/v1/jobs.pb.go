@@ -451,7 +451,10 @@ type EarlierExpiry struct {
 	Expiry string `protobuf:"bytes,1,opt,name=expiry,proto3" json:"expiry,omitempty"`
 	// The number of the lot's parts that have passed at this station while that date was demanded. It is absent if the
 	// database could not count them in time. Frames that are still on their way to the database are not counted.
-	PassedParts   *uint32 `protobuf:"varint,2,opt,name=passed_parts,json=passedParts,proto3,oneof" json:"passed_parts,omitempty"`
+	PassedParts *uint32 `protobuf:"varint,2,opt,name=passed_parts,json=passedParts,proto3,oneof" json:"passed_parts,omitempty"`
+	// The id of the containment that holds the parts which a check has passed against that date. Undo it to withdraw the
+	// holds. It is empty if no check verifies the lot's expiry.
+	Containment   string `protobuf:"bytes,3,opt,name=containment,proto3" json:"containment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,6 +503,13 @@ func (x *EarlierExpiry) GetPassedParts() uint32 {
 	return 0
 }
 
+func (x *EarlierExpiry) GetContainment() string {
+	if x != nil {
+		return x.Containment
+	}
+	return ""
+}
+
 var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
@@ -541,10 +551,11 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\x06expiry\x18\t \x01(\tR\x06expiry\"z\n" +
 	"\x0eSetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12B\n" +
-	"\x10earlier_expiries\x18\x02 \x03(\v2\x17.assay.v1.EarlierExpiryR\x0fearlierExpiries\"`\n" +
+	"\x10earlier_expiries\x18\x02 \x03(\v2\x17.assay.v1.EarlierExpiryR\x0fearlierExpiries\"\x82\x01\n" +
 	"\rEarlierExpiry\x12\x16\n" +
 	"\x06expiry\x18\x01 \x01(\tR\x06expiry\x12&\n" +
-	"\fpassed_parts\x18\x02 \x01(\rH\x00R\vpassedParts\x88\x01\x01B\x0f\n" +
+	"\fpassed_parts\x18\x02 \x01(\rH\x00R\vpassedParts\x88\x01\x01\x12 \n" +
+	"\vcontainment\x18\x03 \x01(\tR\vcontainmentB\x0f\n" +
 	"\r_passed_parts2\xcc\x01\n" +
 	"\n" +
 	"JobService\x12V\n" +

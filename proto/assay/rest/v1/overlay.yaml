@@ -79,6 +79,7 @@ document:
           code: { type: integer, format: int32, description: "The gRPC status code, such as 5 for NOT_FOUND." }
           message: { type: string, description: "The reason and the remedy, in English." }
           needsReason: { type: boolean, description: "True if a change of a test set was refused because it has no reason." }
+          problem: { $ref: "#/components/schemas/Problem" }
           held:
             type: object
             description: Present if the gate has refused a change, and has kept it as a draft.
