@@ -39,6 +39,9 @@ batch_sizes: [1, 2]
 		"lit/1/model.yaml": {Data: []byte(manifest + "lighting: {brightness: [200, 200], red_to_blue: [1, 1]}\n")},
 		"lit/1/model.onnx": {Data: g.File(t)},
 
+		"scaled/1/model.yaml": {Data: bytes.Replace([]byte(manifest), []byte("rgb"), []byte("rgb, decode: scaled"), 1)},
+		"scaled/1/model.onnx": {Data: g.File(t)},
+
 		"binned/1/model.yaml": {Data: bytes.Replace([]byte(manifest), []byte("rgb"), []byte("rgb, decode: binned"), 1)},
 		"binned/1/model.onnx": {Data: g.File(t)},
 	}})

@@ -35,6 +35,12 @@ func newReduction(in *instance, f *inspection.Frame) (r reduction, err error) {
 	case isReduced:
 		alignment := reduced.AlignmentOf(&in.recipe.Reference, f.ReferenceKey())
 		r.from, err = reduced.Open(f.Image.Data.Bytes(), alignment, in.colour == imaging.Gray)
+		if err != nil {
+			return r, err
+		}
+		if why := in.recipe.Image.CheckScale(r.from.Facts); why != nil {
+			return r, reduced.Lacks(why.Error())
+		}
 	case in.recipe.Keep.Reduced && !f.Simulated:
 		r = beginReduction(in, f)
 	}

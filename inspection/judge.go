@@ -195,6 +195,10 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 			beyondLimit(CauseTooBright, "mean %.2f is above max_mean %g", f.Mean, *l.MaxMean))
 	}
 	c.checkMinimum(CauseLowContrast, "contrast", f.Contrast, l.MinContrast)
+	if err := l.CheckScale(*f); err != nil {
+		c.refuse(ReasonImageLimits, "%v", err)
+		return
+	}
 	c.checkMinimum(CauseBlurred, "sharpness", f.Sharpness, l.MinSharpness)
 	if l.MaxSharpness != nil && !(f.Sharpness <= *l.MaxSharpness) {
 		c.refuseFor(ReasonImageLimits,

@@ -233,10 +233,13 @@ type ImageFacts struct {
 	Mean      float64 `json:"mean"`
 	Contrast  float64 `json:"contrast"`
 	Sharpness float64 `json:"sharpness"`
-	Aligned   bool    `json:"aligned,omitempty"`
-	ShiftX    float64 `json:"shift_x,omitempty"`
-	ShiftY    float64 `json:"shift_y,omitempty"`
-	Repeated  bool    `json:"repeated,omitempty"`
+	// SharpnessScale is the factor by which the image was shrunk before it was measured. It is 0 if that is not known.
+	SharpnessScale int `json:"sharpness_scale,omitempty"`
+
+	Aligned  bool    `json:"aligned,omitempty"`
+	ShiftX   float64 `json:"shift_x,omitempty"`
+	ShiftY   float64 `json:"shift_y,omitempty"`
+	Repeated bool    `json:"repeated,omitempty"`
 	// Pose is the part's position and rotation. It is nil unless the recipe has a locator that found the part.
 	Pose *Pose `json:"pose,omitempty"`
 	// Misshapen is true if the located part has a wrong length, area or outline, even if the judgement reports another

@@ -19,7 +19,8 @@ const (
 
 // LimitsFor derives a recipe's image limits from measurements of good images. The limits accept those images with a
 // wide margin, but catch a frozen camera, a failed lamp or a lens that is clearly out of focus. If the images differ in
-// size, any size is allowed. If there are no images, only RefuseRepeated is set.
+// size, any size is allowed. If there are no images, only RefuseRepeated is set. All images must have been measured at one
+// scale.
 func LimitsFor(good []ImageFacts) ImageLimits {
 	limits := ImageLimits{RefuseRepeated: true}
 	if len(good) == 0 {
@@ -37,6 +38,7 @@ func LimitsFor(good []ImageFacts) ImageLimits {
 	}
 	roundDown := func(x float64) *float64 { return new(math.Floor(10*x) / 10) }
 	limits.Size = map[string]Size{"*": size}
+	limits.SharpnessScale = good[0].SharpnessScale
 	limits.MinMean = roundDown(minMeanFactor * slices.Min(means))
 	limits.MaxMean = new(min(math.Ceil(maxMeanFactor*slices.Max(means)), math.MaxUint8))
 	limits.MinContrast = roundDown(minContrastFactor * slices.Min(contrasts))
@@ -64,6 +66,9 @@ func (l ImageLimits) YAML() string {
 	bound("min_contrast", l.MinContrast, "flatter: no part, or a covered lens")
 	bound("min_sharpness", l.MinSharpness, "less: out of focus")
 	bound("max_sharpness", l.MaxSharpness, "more: the image is noise")
+	if l.SharpnessScale > 0 {
+		line("  sharpness_scale: "+strconv.Itoa(l.SharpnessScale), "any format is shrunk by this factor, then measured")
+	}
 	if l.RefuseRepeated {
 		line("  refuse_repeated: true", "the same image again: the camera is frozen")
 	}

@@ -234,7 +234,10 @@ type ImageLimits struct {
 	// MinSharpness is the lowest allowed sharpness, measured as the variance of the grey image's Laplacian.
 	MinSharpness *float64
 	// MaxSharpness refuses an image of noise, which is far sharper than any image of a part.
-	MaxSharpness   *float64
+	MaxSharpness *float64
+	// SharpnessScale is the factor by which an image of any format is shrunk before it is measured. If it is 0, the
+	// image is measured as it was decoded for the model, which may be at a reduced size for a JPEG.
+	SharpnessScale int
 	RefuseRepeated bool // refuse an image identical to the same camera's previous frame
 }
 

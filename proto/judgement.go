@@ -203,6 +203,8 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
 		Pose:      fromOptional(f.Pose, FromPose),
+
+		SharpnessScale: FromInt(f.SharpnessScale),
 	}
 }
 
@@ -224,6 +226,8 @@ func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
 		Pose:      toOptional(f.Pose, toPose),
+
+		SharpnessScale: int(f.SharpnessScale),
 	}
 }
 

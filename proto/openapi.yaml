@@ -13894,6 +13894,10 @@ components:
         misshapen:
           type: boolean
           description: The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image.
+        sharpnessScale:
+          type: integer
+          description: The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if the record does not say.
+          format: int32
       description: Measurements of the decoded image.
       required:
         - width
@@ -13907,6 +13911,7 @@ components:
         - repeated
         - pose
         - misshapen
+        - sharpnessScale
     ImageUse:
       description: |-
         What an image is used for. The gate checks every bad image, whatever its use.

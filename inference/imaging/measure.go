@@ -37,7 +37,40 @@ func (w *Worker) Measure(p *Image) (inspection.ImageFacts, error) {
 		Mean:      mean,
 		Contrast:  math.Sqrt(variance),
 		Sharpness: sharpness,
+
+		SharpnessScale: max(p.frameW/p.w, 1),
 	}, nil
+}
+
+// MeasureAt is like Measure for the frame `im` shrunk by the given factor, whatever the size at which it was decoded into
+// p. The scale 0 measures p as it is.
+//
+// The result hardly depends on the frame's format, because a JPEG decoder shrinks an image as the Area filter does: it
+// averages blocks of pixels.
+func (w *Worker) MeasureAt(im inspection.Image, p *Image, scale int) (inspection.ImageFacts, error) {
+	if scale == 0 || p.isInput || len(p.buf) == 0 {
+		return w.Measure(p)
+	}
+	width, height := max(p.frameW/scale, 1), max(p.frameH/scale, 1)
+	if p.w < width || p.h < height { // The model needed fewer pixels than the measurement does.
+		finer := Spec{Width: width, Height: height, Colour: Gray, Resize: Stretch, Scaled: true}
+		if err := w.DecodeFor(im, []Spec{finer}, false, &w.finer); err != nil {
+			return inspection.ImageFacts{}, err
+		}
+		defer w.finer.Clear()
+		p = &w.finer
+	}
+	if p.w != width || p.h != height {
+		if err := w.separable.resize(&w.shrunk, p, width, height, Area); err != nil {
+			return inspection.ImageFacts{}, err
+		}
+		w.shrunk.frameW = p.frameW
+		w.shrunk.frameH = p.frameH
+		p = &w.shrunk
+	}
+	facts, err := w.Measure(p)
+	facts.SharpnessScale = scale
+	return facts, err
 }
 
 // MeanColour returns the mean red, green and blue values (0..255) of a decoded image, sampling the same rows as

@@ -261,6 +261,11 @@ func scaleFor(specs []Spec, w, h int) int {
 	return 1
 }
 
+// JPEGScale returns the factor by which a JPEG of the given size is shrunk when it is decoded for the inputs.
+func JPEGScale(size inspection.Size, specs ...Spec) int {
+	return scaleFor(specs, size.Width, size.Height)
+}
+
 // cutsRim reports whether the input leaves out a rim on all four sides of the image.
 func (s Spec) cutsRim() bool { return s.Resize == Crop && s.CropShare > 0 && s.CropShare < 1 }
 

@@ -54,6 +54,11 @@ func (w *Worker) Measure(*Image) (inspection.ImageFacts, error) {
 	return inspection.ImageFacts{}, errMissing
 }
 
+// MeasureAt is a stub for builds without OpenCV. It always returns an error.
+func (w *Worker) MeasureAt(inspection.Image, *Image, int) (inspection.ImageFacts, error) {
+	return inspection.ImageFacts{}, errMissing
+}
+
 // NewTemplate is a stub for builds without OpenCV. It always returns an error.
 func (w *Worker) NewTemplate(inspection.Template, Spec, bool) (*Template, error) {
 	return nil, errMissing

@@ -22,6 +22,8 @@ type Worker struct {
 	resized   *Image // resized is the image that Fill most recently resized. LastInput copies it.
 
 	raw, stored, gray, small, fitted, boxed, shifted, fittedRef, tile, tileRef, spread Image
+
+	finer, shrunk Image // finer and shrunk are scratch images of MeasureAt.
 }
 
 // disableThreads keeps each worker on one thread. It runs only once, because cv::setNumThreads is not thread-safe.
@@ -38,7 +40,7 @@ func NewWorker(limits Limits) (*Worker, error) {
 func (w *Worker) Close() {
 	for _, p := range []*Image{
 		&w.raw, &w.stored, &w.gray, &w.small, &w.fitted, &w.boxed,
-		&w.shifted, &w.fittedRef, &w.tile, &w.tileRef, &w.spread,
+		&w.shifted, &w.fittedRef, &w.tile, &w.tileRef, &w.spread, &w.finer, &w.shrunk,
 	} {
 		p.Close()
 	}

@@ -191,7 +191,8 @@ func (c *Cutter) Measure(frame inspection.Image) (inspection.ImageFacts, error) 
 	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
 		return inspection.ImageFacts{}, err
 	}
-	return c.worker.Measure(c.frame)
+	size := inspection.Size{Width: c.frame.Width(), Height: c.frame.Height()}
+	return c.worker.MeasureAt(frame, c.frame, inspection.SharpnessScaleFor(size))
 }
 
 // shift measures the frame's shift from a template. The result is rounded to whole pixels, as it is during inspection.

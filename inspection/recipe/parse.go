@@ -170,6 +170,8 @@ func (d *recipeParser) image() {
 			*f.to = &x
 		}
 	}
+	l.SharpnessScale = o.integer("sharpness_scale", 1, inspection.MaxSharpnessScale, 0,
+		"copy it from the image_stats from which the limits of sharpness were taken")
 	if l.MinMean != nil && l.MaxMean != nil && *l.MinMean >= *l.MaxMean {
 		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean",
 			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)

@@ -221,6 +221,11 @@ type imageKeys struct {
 	// Maximum variance of the Laplacian. It refuses an image of noise, in which a detector would find nothing. Values:
 	// grey values squared. Default: no limit.
 	MaxSharpness float64 `yaml:"max_sharpness"`
+	// The factor by which each image is shrunk before it is measured, so that the limits mean the same for JPEG, PNG and
+	// raw frames. Teaching and the editor write it with a limit of sharpness. The same image has another sharpness at
+	// each scale, so set the limits again if you change it. Values: 1 to 8. Default: the scale at which the image is
+	// decoded, which is 1 except for a large JPEG and a model with `decode: scaled`.
+	SharpnessScale int `yaml:"sharpness_scale"`
 	// Refuse an image that is identical to the previous image from the same camera. The comparison ignores metadata.
 	RefuseRepeated bool `yaml:"refuse_repeated"`
 	// The limits that the recipe editor proposed from good images. The editor may change a limit again while it still has

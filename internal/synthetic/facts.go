@@ -46,5 +46,7 @@ func measure(im *image.Gray) inspection.ImageFacts {
 		Mean:      mean,
 		Contrast:  math.Sqrt(max(squares/n-mean*mean, 0)),
 		Sharpness: laplacianSquares / n,
+
+		SharpnessScale: 1,
 	}
 }

@@ -6162,6 +6162,11 @@ export interface components {
             pose: components["schemas"]["Pose"] | null;
             /** @description The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such as a dark image. */
             misshapen: boolean;
+            /**
+             * Format: int32
+             * @description The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if the record does not say.
+             */
+            sharpnessScale: number;
         };
         /**
          * @description What an image is used for. The gate checks every bad image, whatever its use.

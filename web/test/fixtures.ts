@@ -116,6 +116,7 @@ export const imageStats = (overrides: Partial<ImageStats>): ImageStats => ({
   mean: 128,
   contrast: 40,
   sharpness: 100,
+  sharpnessScale: 1,
   aligned: false,
   shiftX: 0,
   shiftY: 0,

@@ -153,6 +153,8 @@ type loader struct {
 	size   graph.Size
 	cells  models.Cells
 	decode models.Decode
+	// usualSize is the most common size of the images. All are measured at the scale that suits this size.
+	usualSize inspection.Size
 	// interpolates resizes linearly instead of by averaging.
 	interpolates bool
 	// allowsBlank leaves the test for blank images to the caller.
@@ -168,12 +170,16 @@ type loadedImage struct {
 }
 
 func (m *Model) newLoader() *loader {
-	return &loader{
+	l := &loader{
 		size:   m.Size,
 		cells:  m.cells,
 		decode: m.Decode,
 		names:  map[xxh3.Uint128]string{},
 	}
+	if len(m.Frames) > 0 {
+		l.usualSize = m.Frames[0]
+	}
+	return l
 }
 
 // load decodes an image and resizes it to the model's input size. If the image shows one cell of a grid, `cell` is its
@@ -215,6 +221,13 @@ func (l *loader) load(im inspection.Image, cell string) (loadedImage, error) {
 	mayBeBlank := l.allowsBlank || len(l.cells) > 0 && cell != models.Undivided
 	if facts.Contrast < minContrast && !mayBeBlank {
 		return loadedImage{}, blankError(facts)
+	}
+	if l.usualSize.Width > 0 {
+		// A finer scale than the decoder's would make the line decode each JPEG twice.
+		scale := max(inspection.SharpnessScaleFor(l.usualSize), imaging.JPEGScale(l.usualSize, spec))
+		if facts, err = worker.MeasureAt(im, decoded, scale); err != nil {
+			return loadedImage{}, err
+		}
 	}
 	rgb := make([]byte, spec.SampleBytes())
 	resized := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))

@@ -1755,9 +1755,12 @@ type ImageStats struct {
 	Pose *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
 	// The located part has a wrong length, area or outline. This is set even if the judgement reports another cause, such
 	// as a dark image.
-	Misshapen     bool `protobuf:"varint,11,opt,name=misshapen,proto3" json:"misshapen,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Misshapen bool `protobuf:"varint,11,opt,name=misshapen,proto3" json:"misshapen,omitempty"`
+	// The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if
+	// the record does not say.
+	SharpnessScale int32 `protobuf:"varint,12,opt,name=sharpness_scale,json=sharpnessScale,proto3" json:"sharpness_scale,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ImageStats) Reset() {
@@ -1865,6 +1868,13 @@ func (x *ImageStats) GetMisshapen() bool {
 		return x.Misshapen
 	}
 	return false
+}
+
+func (x *ImageStats) GetSharpnessScale() int32 {
+	if x != nil {
+		return x.SharpnessScale
+	}
+	return 0
 }
 
 // The time that a frame spent in each stage on the judging node.
@@ -2747,7 +2757,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03png\x18\x01 \x01(\fR\x03png\x12!\n" +
 	"\x04area\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04area\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x04 \x01(\x01R\x04high\"\xb2\x02\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\xdb\x02\n" +
 	"\n" +
 	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -2761,7 +2771,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\brepeated\x18\t \x01(\bR\brepeated\x12\"\n" +
 	"\x04pose\x18\n" +
 	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\x12\x1c\n" +
-	"\tmisshapen\x18\v \x01(\bR\tmisshapen\"\xcc\x03\n" +
+	"\tmisshapen\x18\v \x01(\bR\tmisshapen\x12'\n" +
+	"\x0fsharpness_scale\x18\f \x01(\x05R\x0esharpnessScale\"\xcc\x03\n" +
 	"\aTimings\x123\n" +
 	"\areceive\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\areceive\x12/\n" +
 	"\x05queue\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05queue\x121\n" +

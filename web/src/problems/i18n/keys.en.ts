@@ -67,6 +67,7 @@ export const keys = byValue({
   min_contrast: 'lowest contrast',
   min_sharpness: 'lowest sharpness',
   max_sharpness: 'highest sharpness',
+  sharpness_scale: 'scale of the sharpness',
   refuse_repeated: 'refuse a repeated image',
   tiling: 'tiles',
   overlap: 'overlap',

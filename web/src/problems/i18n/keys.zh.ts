@@ -69,6 +69,7 @@ export const keys: typeof en = {
   min_contrast: '最低对比度',
   min_sharpness: '最低清晰度',
   max_sharpness: '最高清晰度',
+  sharpness_scale: '清晰度的测量尺度',
   refuse_repeated: '拒绝重复图像',
   tiling: '分块',
   overlap: '重叠',

@@ -11,7 +11,7 @@ import { addImageLimits } from './imageLimits.ts'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
 import { keysAt, listAt, millisecondsOf, modelOf, textAt, toolsOf } from './recipe.ts'
-import { valueAt } from './yamlEdit.ts'
+import { setValue, valueAt } from './yamlEdit.ts'
 
 const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
 
@@ -66,6 +66,12 @@ function Limits() {
     placeholder: text.noLimit,
     hint: measured(value),
   })
+  // A new limit states the scale of the value that is shown beside it. A stored limit keeps its measure.
+  const isNewLimit = ['min_sharpness', 'max_sharpness', 'sharpness_scale'].every(
+    (key) => valueAt(recipe, ['image', key]) === undefined,
+  )
+  const withScale = (yaml: string) =>
+    isNewLimit ? setValue(yaml, ['image', 'sharpness_scale'], stats?.sharpnessScale || 1) : yaml
   return (
     <fieldset disabled={readOnly}>
       <Card title={text.failedParts}>
@@ -95,7 +101,11 @@ function Limits() {
           <NumberSetting label={text.minMean} {...limit('min_mean', stats?.mean)} />
           <NumberSetting label={text.maxMean} {...limit('max_mean', stats?.mean)} />
           <NumberSetting label={text.minContrast} {...limit('min_contrast', stats?.contrast)} />
-          <NumberSetting label={text.minSharpness} {...limit('min_sharpness', stats?.sharpness)} />
+          <NumberSetting
+            label={text.minSharpness}
+            before={withScale}
+            {...limit('min_sharpness', stats?.sharpness)}
+          />
           {listAt(recipe, ['image', 'size']).length === 2 && (
             <>
               <NumberSetting
