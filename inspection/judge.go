@@ -155,6 +155,10 @@ type evaluation struct {
 	objects []ObjectResult // objects contains the results so far, if the region being judged has an ObjectRule.
 }
 
+// RepeatedImageDetail is the detail of a judgement with ReasonRepeatedImage.
+const RepeatedImageDetail = "the image equals the camera's previous frame: check whether the camera is frozen, or " +
+	"write refuse_repeated: false into the recipe's image if identical images are expected"
+
 // checkImageFacts checks the image against the recipe's limits. The comparisons are negated so that a NaN limit fails
 // the check.
 func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
@@ -185,9 +189,8 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 		c.invalidateGeometry()
 	}
 	l := c.recipe.Image
-	if l.RefuseRepeated && f.Repeated {
-		c.refuse(ReasonRepeatedImage,
-			"the image equals the camera's previous frame: check whether the camera is frozen")
+	if f.Repeated && !l.AllowRepeated {
+		c.refuse(ReasonRepeatedImage, "%s", RepeatedImageDetail)
 	}
 	c.checkMinimum(CauseTooDark, "mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {

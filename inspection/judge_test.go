@@ -314,8 +314,17 @@ func TestJudgeVerdict(t *testing.T) {
 			"previous frame",
 		},
 		{
-			"repeated, allowed",
+			"repeated, by default",
 			boardRecipe(),
+			facts(func(f *ImageFacts) { f.Repeated = true }),
+			Undetermined,
+			SourceRule,
+			ReasonRepeatedImage,
+			"refuse_repeated: false",
+		},
+		{
+			"repeated, allowed",
+			limits(ImageLimits{AllowRepeated: true}),
 			facts(func(f *ImageFacts) { f.Repeated = true }),
 			Pass,
 			SourceModel,

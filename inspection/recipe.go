@@ -238,7 +238,11 @@ type ImageLimits struct {
 	// SharpnessScale is the factor by which an image of any format is shrunk before it is measured. If it is 0, the
 	// image is measured as it was decoded for the model, which may be at a reduced size for a JPEG.
 	SharpnessScale int
-	RefuseRepeated bool // refuse an image identical to the same camera's previous frame
+	// By default, an image that is identical to the camera's previous one passes no further part. RefuseRepeated is
+	// true if the recipe states refuse_repeated: true, which also refuses a deliberate repeat and one for the same part.
+	RefuseRepeated bool
+	// AllowRepeated is true if the recipe states refuse_repeated: false, which switches the comparison off.
+	AllowRepeated bool
 }
 
 // Tiling says how a large image is cut into tiles. The zero value disables tiling.

@@ -77,7 +77,7 @@ func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
 	anyQuality := l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil &&
 		l.MaxSharpness == nil
-	if l.Size == nil && anyQuality && !l.RefuseRepeated {
+	if l.Size == nil && anyQuality && !l.RefuseRepeated && !l.AllowRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
 	}
 	return "write " + sizeLine(sizes) + " into its image"

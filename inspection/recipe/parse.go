@@ -177,6 +177,7 @@ func (d *recipeParser) image() {
 			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
 	l.RefuseRepeated = o.flag("refuse_repeated")
+	l.AllowRepeated = o.has("refuse_repeated") && !l.RefuseRepeated
 	if o.has("proposed") {
 		d.object(o.at("proposed"), o.name("proposed"))
 	}

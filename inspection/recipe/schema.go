@@ -226,7 +226,10 @@ type imageKeys struct {
 	// each scale, so set the limits again if you change it. Values: 1 to 8. Default: the scale at which the image is
 	// decoded, which is 1 except for a large JPEG and a model with `decode: scaled`.
 	SharpnessScale int `yaml:"sharpness_scale"`
-	// Refuse an image that is identical to the previous image from the same camera. The comparison ignores metadata.
+	// Whether an image that is identical to the camera's previous one is refused as
+	// [frozen](../how-to/cameras.md#a-frozen-camera). The comparison ignores metadata. With `true`, it never passes.
+	// Write `false` for a benchmark or a camera without noise. Default: refused, unless the sender states the same
+	// serial and view again, or marks the repeat as deliberate.
 	RefuseRepeated bool `yaml:"refuse_repeated"`
 	// The limits that the recipe editor proposed from good images. The editor may change a limit again while it still has
 	// the value listed here. This key does not affect verdicts. Values: `key: value` lines. Default: none.
