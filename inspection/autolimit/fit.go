@@ -6,6 +6,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/tally"
 )
 
 // maxExamples limits Examples.Good.
@@ -261,22 +262,30 @@ func (f *fitting) judgeBad(t *trial) {
 
 // outcomeOf counts the mistakes of trial t, which stands in for check k.
 func (f *fitting) outcomeOf(k int, t *trial) (o Outcome) {
+	var alone, withOthers tally.Counts
 	for _, i := range f.good {
-		if t.seen[i].stopped || t.seen[i].findsNothing {
-			o.StoppedGood++
-		}
+		alone.Add(tally.OfCall(false, t.seen[i].stopped || t.seen[i].findsNothing))
 		if t.seen[i].findsNothing && !slices.Contains(t.outliers, i) {
 			o.UnmeasuredGood++
 		}
 	}
 	for _, i := range f.bad {
-		if t.seen[i].stopped {
-			o.StoppedBad++
-		} else if !f.othersStop(k, i) {
-			o.Escapes++
-		}
+		row := t.seen[i].badRow()
+		alone.Add(row)
+		withOthers.Add(row.Join(tally.OfCall(true, f.othersStop(k, i))))
 	}
+	o.StoppedGood = alone.FalseCalls
+	o.StoppedBad = alone.Found() + alone.RefusedBad
+	o.Escapes = withOthers.Missed
 	return o
+}
+
+// badRow returns how the sighting counts if its image is bad.
+func (s sighting) badRow() tally.Row {
+	if s.stopped && !s.findsFault {
+		return tally.Row{Truth: inspection.TruthDefective, Verdict: inspection.Undetermined}
+	}
+	return tally.OfCall(true, s.stopped)
 }
 
 // othersStop reports whether any check but check k stops image i.

@@ -58,6 +58,7 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 	note(now.GetTaught(), "%d taught")
 	note(now.GetNotHeldOut(), "%d taught without a held-out result, and so not counted")
 	note(now.GetBadFromLine(), "%d bad from the line")
+	note(now.GetRefusedBad(), "%d more bad, but not judged")
 	note(now.GetPending(), "%d not tested yet")
 	if len(notes) > 0 {
 		line += " (" + strings.Join(notes, ", ") + ")"

@@ -8,10 +8,12 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/teach/worker"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -283,13 +285,13 @@ func (c *comparison) report(d worker.Draft) *assayv1.TeachingComparison {
 // countHeldOut counts the mistakes of both versions on the training images that are new to the active version. Each bad
 // object counts by itself.
 func (c *comparison) countHeldOut(r *assayv1.TeachingComparison, v train.Validation) {
-	type flags struct{ byActive, byCandidate bool }
+	type rows struct{ active, candidate tally.Row }
 	type part struct{ image, object int }
 	heldOut := map[string]train.HeldOutScore{}
 	for _, s := range v.Scores {
 		heldOut[s.Name] = s
 	}
-	byPart := map[part]flags{}
+	byPart := map[part]rows{}
 	for _, e := range c.task.New {
 		id := c.items[e.Image].ID
 		calls, judged := c.calls[id]
@@ -298,31 +300,34 @@ func (c *comparison) countHeldOut(r *assayv1.TeachingComparison, v train.Validat
 			continue
 		}
 		p := part{image: e.Image}
+		isBad := c.items[e.Image].Kind.Truth() != inspection.TruthGood
 		byActive := slices.Contains(calls, e.Region)
 		if e.Object > 0 {
 			byActive = byActive && testset.ObjectAt(c.calledObjects[id], e.Origin.ObjectBox()) >= 0
-			if c.items[e.Image].Kind.Truth() != inspection.TruthGood {
+			if isBad {
 				if p.object = e.Object; !e.Origin.Defective() {
 					continue // An operator has cleared this object in a bad image.
 				}
 			}
 		}
-		f := byPart[p]
-		byPart[p] = flags{f.byActive || byActive, f.byCandidate || score.IsCalled()}
-	}
-	isMissed := make([]bool, len(c.items))
-	for p, f := range byPart {
-		if c.items[p.image].Kind.Truth() == inspection.TruthGood {
-			r.NewGood++
-			r.Active.FalseCalls += count(f.byActive)
-			r.Candidate.FalseCalls += count(f.byCandidate)
-			continue
+		byPart[p] = rows{
+			active:    byPart[p].active.Join(tally.OfCall(isBad, byActive)),
+			candidate: byPart[p].candidate.Join(tally.OfCall(isBad, score.IsCalled())),
 		}
-		r.NewBad++
-		r.Active.Missed += count(!f.byActive)
-		r.Candidate.Missed += count(!f.byCandidate)
-		isMissed[p.image] = isMissed[p.image] || f.byActive && !f.byCandidate
 	}
+	var active, candidate tally.Counts
+	isMissed := make([]bool, len(c.items))
+	for p, row := range byPart {
+		active.Add(row.active)
+		candidate.Add(row.candidate)
+		isMissed[p.image] = isMissed[p.image] || row.candidate.IsMissed() && !row.active.IsMissed()
+	}
+	r.NewGood = proto.FromInt(candidate.Good)
+	r.NewBad = proto.FromInt(candidate.Bad)
+	r.Active.FalseCalls = proto.FromInt(active.FalseCalls)
+	r.Active.Missed = proto.FromInt(active.Missed)
+	r.Candidate.FalseCalls = proto.FromInt(candidate.FalseCalls)
+	r.Candidate.Missed = proto.FromInt(candidate.Missed)
 	for i, it := range c.items {
 		if isMissed[i] {
 			r.MissedHeldOut = append(r.MissedHeldOut, it.ID)

@@ -1,31 +1,37 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { countMistakes, type Counted } from '../src/console/collection/mistakes.ts'
 
-// TestMistakesCountEveryLabelledImageThatHasAVerdict has the same rules for the node.
-test('a bad image that passes and a good image that does not are mistakes', () => {
+const labels = {
+  good: 'good',
+  defective: 'bad',
+  other_defect: 'bad',
+  undecided: 'unlabelled',
+} as const
+
+const cases = JSON.parse(readFileSync('../inspection/tally/testdata/rows.json', 'utf8')) as {
+  name: string
+  rows: (Omit<Counted, 'label'> & { truth: keyof typeof labels })[]
+  want: object
+}[]
+
+test.each(cases)('the page counts as the node does: $name', ({ rows, want }) => {
+  const images = rows.map((row) => ({ ...row, label: labels[row.truth] }))
+  expect(countMistakes(images)).toMatchObject(want)
+})
+
+test('the notes describe only the images that are counted', () => {
   const verdicts = ['PASS', 'REVIEW', 'FAIL', 'UNDETERMINED', undefined] as const
   const images = (['good', 'bad', 'unlabelled'] as const).flatMap((label) =>
     verdicts.map((verdict): Counted => ({ label, verdict, isFitted: true, isFromLine: true })),
   )
-  expect(countMistakes(images)).toEqual({
-    badObjects: 0,
+  expect(countMistakes(images)).toMatchObject({
     ofObjects: false,
-    bad: 4,
-    missed: 1,
-    good: 4,
-    falseCalls: 3,
     notHeldOut: 0,
     pending: 2,
-    fitted: 8,
+    fitted: 7,
     taught: 0,
-    badFromLine: 4,
+    badFromLine: 3,
   })
-})
-
-test('each marked object is a bad part', () => {
-  const images: Counted[] = [
-    { label: 'bad', verdict: 'PASS', markedObjects: 5, missedObjects: 2 },
-    { label: 'bad', verdict: 'REVIEW' },
-  ]
-  expect(countMistakes(images)).toMatchObject({ bad: 6, missed: 2, badObjects: 5, ofObjects: true })
+  expect(countMistakes([{ label: 'bad', verdict: 'FAIL', markedObjects: 2 }]).ofObjects).toBe(true)
 })

@@ -11,7 +11,7 @@ import type { ScoredPart, Thresholds } from '../src/wire.gen.ts'
 
 const { parts: domainParts, outcomes } = JSON.parse(
   readFileSync('../internal/teach/thresholds/testdata/outcomes.json', 'utf8'),
-) as { parts: ScoredPart[]; outcomes: Thresholds[] }
+) as { parts: ScoredPart[]; outcomes: (Thresholds & { missed: number; falseCalls: number })[] }
 
 // The file has the names that Go uses. The node sends these.
 const parts = domainParts.map((part) => ({
@@ -27,6 +27,11 @@ test.each(outcomes)(
     expect(Object.fromEntries(got.map(([name, behind]) => [name, behind.length]))).toMatchObject(
       want,
     )
+    const [bySource] = countBySource(parts, { reviewAt, rejectAt })
+    expect({ missed: bySource.missed, falseCalls: bySource.flagged }).toEqual({
+      missed: want.missed,
+      falseCalls: want.falseCalls,
+    })
   },
 )
 
@@ -44,6 +49,7 @@ test('each source has its own counts, and only a fair sample gives a limit or a 
       source: `SCORE_SOURCE_${source}`,
       truth: `TRUTH_${truth}`,
       score,
+      defectScore: score,
       countScore: -1,
       others: 'VERDICT_PASS',
     }) as ScoredPart

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -36,7 +37,7 @@ func newGoodImage(im ReplayImage) goodImage {
 	return g
 }
 
-func (t *tally) goodResults() (ids []inspection.ResultID) {
+func (t *reportBuilder) goodResults() (ids []inspection.ResultID) {
 	for _, g := range t.good {
 		if g.result != "" {
 			ids = append(ids, g.result)
@@ -46,7 +47,7 @@ func (t *tally) goodResults() (ids []inspection.ResultID) {
 }
 
 // countFalseCalls fills in the numerator and denominator of each false call rate in r.
-func (t *tally) countFalseCalls(r *Report) {
+func (t *reportBuilder) countFalseCalls(r *Report) {
 	slices.SortStableFunc(t.good, func(a, b goodImage) int { return t.parts[a.result].Compare(t.parts[b.result]) })
 	for side := range 2 {
 		for _, g := range t.onePerPart(side) {
@@ -54,12 +55,11 @@ func (t *tally) countFalseCalls(r *Report) {
 			if g.learned {
 				group = &r.Learned
 			}
+			counts := tally.Of(tally.Row{Truth: inspection.TruthGood, Verdict: *g.verdicts[side]})
 			for _, c := range []*Comparison{&r.All, group} {
 				rate := [...]*inspection.Rate{&c.Draft.FalseCalls, &c.Baseline.FalseCalls}[side]
-				rate.Of++
-				if *g.verdicts[side] != inspection.Pass {
-					rate.Count++
-				}
+				rate.Of += counts.Good
+				rate.Count += counts.FalseCalls
 			}
 		}
 	}
@@ -67,7 +67,7 @@ func (t *tally) countFalseCalls(r *Report) {
 
 // onePerPart returns one good image for each part and view, so that a part inspected twice counts once. Each uploaded
 // file counts as a part of its own. Pass side 0 to use the draft recipe's verdicts, or 1 for the baseline's.
-func (t *tally) onePerPart(side int) (counted []goodImage) {
+func (t *reportBuilder) onePerPart(side int) (counted []goodImage) {
 	index := map[store.PartView]int{}
 	for _, g := range t.good {
 		im, recorded := t.parts[g.result]

@@ -37,7 +37,7 @@ func TestDecisionsCountOnlyForTheirValue(t *testing.T) {
 	}
 	dusty := ReplayImage{Truth: inspection.TruthGood, Draft: failing("diameter"), Baseline: failing("deviation")}
 	dusty.Decided.Cleared = []inspection.Characteristic{{Region: "rim", Value: "deviation"}}
-	var sum tally
+	var sum reportBuilder
 	sum.add(dusty)
 	if got := sum.report().All; got.Draft.FalseCalls.Of != 0 || got.Baseline.FalseCalls.Count != 1 {
 		t.Errorf("got %+v, want only the cleared deviation as a false call", got)
@@ -46,7 +46,7 @@ func TestDecisionsCountOnlyForTheirValue(t *testing.T) {
 
 func TestFalseCallsCountParts(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
-	var sum tally
+	var sum reportBuilder
 	var seq uint64
 	for serial, verdicts := range map[string][]inspection.Verdict{
 		"called":  {inspection.Fail, inspection.Pass, inspection.Pass},

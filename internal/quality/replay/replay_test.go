@@ -468,7 +468,7 @@ func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 		learned[key] = true
 	}
 	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, inspection.ImageInfo{})[0]] = true
-	var sum tally
+	var sum reportBuilder
 	for i, c := range []struct {
 		im    ReplayImage
 		image inspection.Image

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -31,7 +32,7 @@ func (s *Service) report(ctx context.Context, r Replay) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	var t tally
+	var t reportBuilder
 	for im, err := range s.Images(ctx, r.ID) {
 		if err != nil {
 			return nil, err
@@ -45,9 +46,9 @@ func (s *Service) report(ctx context.Context, r Replay) (*Report, error) {
 	return t.report(), nil
 }
 
-// tally sums up replayed images for a Report. It keeps per-image data only for images labelled good. The zero value is
-// ready to use.
-type tally struct {
+// reportBuilder sums up replayed images for a Report. It keeps per-image data only for images labelled good. The zero
+// value is ready to use.
+type reportBuilder struct {
 	Report
 	draftTimes, baselineTimes latencies
 
@@ -55,7 +56,7 @@ type tally struct {
 	parts map[inspection.ResultID]store.PartImage // the part that each good image belongs to
 }
 
-func (t *tally) add(im ReplayImage) {
+func (t *reportBuilder) add(im ReplayImage) {
 	t.Images++
 	switch im.State {
 	case ImageMissing:
@@ -77,9 +78,9 @@ func (t *tally) add(im ReplayImage) {
 	if im.Truth == inspection.TruthGood {
 		t.good = append(t.good, newGoodImage(im))
 	}
-	if j := im.Draft; im.Truth == inspection.TruthDefective && len(im.Boxes) > 0 && j != nil && j.ChecksObjects() {
+	if marked := im.Row(im.Draft).MarkedObjects; marked > 0 {
 		t.ImagesWithBadObjects++
-		t.BadObjects += len(im.KnownDefect().ByPart(j))
+		t.BadObjects += marked
 	}
 	if im.Fitted && im.Truth != inspection.TruthUndecided {
 		t.Fitted++
@@ -113,32 +114,32 @@ func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 	if j == nil {
 		return
 	}
-	passed := 0
 	if j.Verdict == inspection.Pass {
-		passed = 1
+		s.Passed++
 	}
-	s.Passed += passed
-	switch {
-	case im.Truth == inspection.TruthUndecided:
-	case im.Truth == inspection.TruthGood: // countFalseCalls counts the good images.
-	// Count UNDETERMINED separately, because being unable to judge an image is not the same as finding its defect.
-	case j.Verdict == inspection.Undetermined:
-		s.Refused++
-	default:
-		parts, missed := im.KnownDefect().Misses(j)
-		s.Missed += missed
-		if im.isIndependentDefect() {
-			s.Escapes.Of += parts
-			s.Escapes.Count += missed
-		}
+	counts := tally.Of(im.Row(j)) // countFalseCalls counts the good images, because it takes one for each part.
+	s.Refused += counts.RefusedBad
+	s.Missed += counts.Missed
+	if im.isIndependentDefect() {
+		s.Escapes.Of += counts.Bad
+		s.Escapes.Count += counts.Missed
 	}
+}
+
+// Row returns how the image counts with judgement j, which is its Draft or its Baseline. If j is nil, the row counts
+// nowhere.
+func (im ReplayImage) Row(j *inspection.Judgement) tally.Row {
+	if j == nil {
+		return tally.Row{}
+	}
+	return tally.OfJudgement(im.Truth, im.KnownDefect(), j)
 }
 
 // isIndependentDefect reports whether the image can count for an escape rate. A person must have chosen it, and neither
 // a model nor the recipe's settings may have been fitted to it.
 func (im ReplayImage) isIndependentDefect() bool { return im.Independent && !im.Learned && !im.Fitted }
 
-func (t *tally) report() *Report {
+func (t *reportBuilder) report() *Report {
 	r := t.Report
 	t.countFalseCalls(&r)
 	for _, c := range []*Comparison{&r.Unseen, &r.Learned, &r.All} {

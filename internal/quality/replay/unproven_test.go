@@ -45,7 +45,7 @@ func onlyAnIndependentDefectProves(t *testing.T, p *plant) {
 }
 
 func TestEscapeRateCountsOnlyIndependentUnlearnedDefects(t *testing.T) {
-	var sum tally
+	var sum reportBuilder
 	for _, im := range []ReplayImage{
 		{}, {Independent: true}, {Independent: true, Learned: true}, {Independent: true, Fitted: true},
 	} {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -66,17 +67,27 @@ type image struct {
 	markedObjects, missedObjects int
 }
 
+// row returns how the image counts, once it has been judged.
+func (im image) row() tally.Row {
+	return tally.Row{
+		Truth:         im.item.Kind.Truth(),
+		Verdict:       im.Verdict,
+		MarkedObjects: im.markedObjects,
+		MissedObjects: im.missedObjects,
+	}
+}
+
 func (im image) outcome() assayv1.TestOutcome {
-	switch label := im.item.Kind.Truth(); {
+	switch row := im.row(); {
 	case im.kept.State == replay.ImageOpen:
 		return assayv1.TestOutcome_TEST_OUTCOME_PENDING
-	case label == inspection.TruthUndecided:
+	case row.Truth == inspection.TruthUndecided:
 		return assayv1.TestOutcome_TEST_OUTCOME_UNLABELLED
 	case im.Verdict == inspection.Undetermined:
 		return assayv1.TestOutcome_TEST_OUTCOME_NOT_JUDGED
-	case label == inspection.TruthDefective && im.Verdict == inspection.Pass:
+	case row.IsMissed():
 		return assayv1.TestOutcome_TEST_OUTCOME_MISSED
-	case label == inspection.TruthGood && im.Verdict != inspection.Pass:
+	case row.IsFalseCall():
 		return assayv1.TestOutcome_TEST_OUTCOME_FLAGGED
 	}
 	return assayv1.TestOutcome_TEST_OUTCOME_CORRECT
@@ -206,21 +217,33 @@ var sources = []thresholds.Source{
 	thresholds.SourceHeldOut, thresholds.SourceLearned, thresholds.SourceChosen, thresholds.SourceRecorded,
 }
 
-// parts groups the labelled and judged images by physical part. A bad part is represented only by its bad images, so
-// that a false call on its good side does not count as finding the defect.
-func (r result) parts() (all []thresholds.Part) {
+// parts returns the parts that have scores, which excludes those whose images are all refused.
+func (r result) parts() []thresholds.Part {
+	return slices.DeleteFunc(r.countedParts(), func(p thresholds.Part) bool {
+		return p.Row.Verdict == inspection.Undetermined
+	})
+}
+
+// countedParts groups the labelled and tested images by physical part. A bad part is represented only by its bad images,
+// so that a false call on its good side does not count as finding the defect. A refused image represents its part only
+// if no other image with its label could be judged, because it may have been taken again.
+func (r result) countedParts() (all []thresholds.Part) {
 	rank := func(im *image) int {
-		if im.item.Kind.Truth() == inspection.TruthDefective {
-			return slices.Index(sources, im.source) - len(sources)
+		n := slices.Index(sources, im.source)
+		if im.Verdict == inspection.Undetermined {
+			n += len(sources)
 		}
-		return slices.Index(sources, im.source)
+		if !im.row().IsBad() {
+			n += 2 * len(sources)
+		}
+		return n
 	}
 	byPart := map[string][]*image{}
 	keys := map[string][]string{}
 	for i := range r.images {
 		im := &r.images[i]
 		keys[im.item.Part] = append(keys[im.item.Part], testset.PartKeys(im.item)...)
-		if im.Verdict != inspection.Undetermined && im.item.Kind != inspection.TestUndecided {
+		if im.kept.Draft != nil && im.item.Kind != inspection.TestUndecided {
 			byPart[im.item.Part] = append(byPart[im.item.Part], im)
 		}
 	}
@@ -237,8 +260,7 @@ func (r result) parts() (all []thresholds.Part) {
 		for _, im := range byPart[id] {
 			if rank(im) == rank(first) {
 				p.Images = append(p.Images, im.Image)
-				p.MarkedObjects += im.markedObjects
-				p.MissedObjects += im.missedObjects
+				p.Row = p.Row.Join(im.row())
 			}
 		}
 		all = append(all, p)

@@ -18,6 +18,10 @@ func (im *image) scoreWith(scorer thresholds.Scorer, recorded, j inspection.Judg
 		im.heldOut = nil
 	}
 	im.Image = scorer.Score(view, j, im.heldOut)
+	// Nor must it hide that a station stops a good part, as it does if a new finder gives the model other crops.
+	if !isBad && im.Verdict == inspection.Pass && !passes(recorded) {
+		im.Image = scorer.Score(view, recorded, nil)
+	}
 	im.verdict = im.Verdict
 	im.marks = scorer.Marks(im.Image)
 	if !isBad || j.Verdict == inspection.Undetermined {

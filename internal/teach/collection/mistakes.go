@@ -2,6 +2,7 @@ package collection
 
 import (
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/editor"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -15,6 +16,7 @@ import (
 // same for a recipe that is not saved yet.
 func (r result) mistakes() *assayv1.Mistakes {
 	m := &assayv1.Mistakes{}
+	var sum tally.Counts
 	for _, im := range r.images {
 		label := im.item.Kind.Truth()
 		if label == inspection.TruthUndecided {
@@ -30,24 +32,10 @@ func (r result) mistakes() *assayv1.Mistakes {
 			m.NotHeldOut++
 			continue
 		}
-		passes := im.Verdict == inspection.Pass
-		m.OfObjects = m.OfObjects || im.kept.Draft.ChecksObjects()
-		switch {
-		case label == inspection.TruthGood:
-			m.Good++
-			if !passes {
-				m.FalseCalls++
-			}
-		case im.markedObjects > 0:
-			m.Bad += proto.FromInt(im.markedObjects)
-			m.BadObjects += proto.FromInt(im.markedObjects)
-			m.Missed += proto.FromInt(im.missedObjects)
-		default:
-			m.Bad++
-			if passes {
-				m.Missed++
-			}
+		if sum.Add(im.row()); im.row().IsRefusedBad() {
+			continue
 		}
+		m.OfObjects = m.OfObjects || im.kept.Draft.ChecksObjects()
 		if im.fitted {
 			m.Fitted++
 		}
@@ -58,6 +46,12 @@ func (r result) mistakes() *assayv1.Mistakes {
 			m.BadFromLine++
 		}
 	}
+	m.Good = proto.FromInt(sum.Good)
+	m.FalseCalls = proto.FromInt(sum.FalseCalls)
+	m.Bad = proto.FromInt(sum.Bad)
+	m.Missed = proto.FromInt(sum.Missed)
+	m.BadObjects = proto.FromInt(sum.BadObjects)
+	m.RefusedBad = proto.FromInt(sum.RefusedBad)
 	return m
 }
 
@@ -75,15 +69,11 @@ func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 		if j.Verdict == inspection.Undetermined {
 			return editor.Counted{Verdict: j.Verdict}, nil
 		}
-		one := result{images: []image{{item: it}}}
-		one.version.ResolvedRecipe = draft.ResolvedRecipe{Recipe: r, Model: j.Model}
-		if one.taught, err = (Deps{Models: repo}).taughtModels(one.version); err != nil {
+		version := draft.ResolvedRecipe{Recipe: r, Model: j.Model}
+		one, err := scoreJudged(repo, version, []inspection.TestItem{it}, map[string]*inspection.Judgement{it.ID: &j})
+		if err != nil {
 			return c, err
 		}
-		judged := replay.ImageOfItem(it)
-		judged.State = replay.ImageSame
-		judged.Draft = &j
-		one.score(replay.Scores{Images: map[string]replay.ReplayImage{it.ID: judged}})
 		im := one.images[0]
 		return editor.Counted{
 			Verdict:       im.Verdict,
@@ -92,4 +82,42 @@ func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 			MissedObjects: im.missedObjects,
 		}, nil
 	}
+}
+
+// CountedRows returns the row by which a collection's test would count each item, if version v gives the items these
+// judgements. Both maps are keyed by the item's ID. The gate uses it, so that it sees the mistakes that the page shows.
+func CountedRows(
+	repo *models.Repository,
+	v draft.ResolvedRecipe,
+	items []inspection.TestItem,
+	judged map[string]*inspection.Judgement,
+) (map[string]tally.Row, error) {
+	r, err := scoreJudged(repo, v, items, judged)
+	rows := map[string]tally.Row{}
+	for _, im := range r.images {
+		rows[im.item.ID] = im.row()
+	}
+	return rows, err
+}
+
+// scoreJudged returns the result of version v for those items that have a judgement.
+func scoreJudged(
+	repo *models.Repository,
+	v draft.ResolvedRecipe,
+	items []inspection.TestItem,
+	judged map[string]*inspection.Judgement,
+) (r result, err error) {
+	r.version.ResolvedRecipe = v
+	if r.taught, err = (Deps{Models: repo}).taughtModels(r.version); err != nil {
+		return r, err
+	}
+	scores := replay.Scores{Images: map[string]replay.ReplayImage{}}
+	for _, it := range items {
+		if j := judged[it.ID]; j != nil {
+			r.images = append(r.images, image{item: it})
+			scores.Images[it.ID] = replay.ReplayImage{State: replay.ImageSame, Draft: j}
+		}
+	}
+	r.score(scores)
+	return r, nil
 }

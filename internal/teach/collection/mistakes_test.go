@@ -41,10 +41,55 @@ func TestMistakesCountEveryLabelledImageThatHasAVerdict(t *testing.T) {
 	}
 	r.images[0].fitted = true
 	r.images[len(r.images)-1].fitted = true // This image is not counted.
-	want := &assayv1.Mistakes{Bad: 5, Missed: 2, Good: 6, FalseCalls: 3, Pending: 1, Taught: 1, BadFromLine: 1}
+	want := &assayv1.Mistakes{Bad: 4, Missed: 2, Good: 6, FalseCalls: 3, Pending: 1, Taught: 1, BadFromLine: 1}
+	want.RefusedBad = 1
 	want.Fitted = 1
 	if got := r.mistakes(); !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestPartsCountARefusedImageOnlyIfItWasNotTakenAgain(t *testing.T) {
+	var r result
+	add := func(part string, kind inspection.TestKind, verdicts ...inspection.Verdict) {
+		for _, verdict := range verdicts {
+			im := image{item: inspection.TestItem{Kind: kind, Part: part}, source: thresholds.SourceChosen}
+			im.Verdict = verdict
+			im.kept.Draft = &inspection.Judgement{Verdict: verdict}
+			r.images = append(r.images, im)
+		}
+	}
+	add("dark", inspection.TestGood, inspection.Undetermined)
+	add("taken again", inspection.TestGood, inspection.Undetermined, inspection.Pass)
+	add("bad side is dark", inspection.TestDefect, inspection.Undetermined)
+	add("bad side is dark", inspection.TestGood, inspection.Fail)
+	want := &assayv1.SourceCounts{Source: assayv1.ScoreSource_SCORE_SOURCE_CHOSEN, Good: 2, Flagged: 1}
+	if got := countBySource(r.countedParts())[0]; !proto.Equal(got, want) || len(r.parts()) != 1 {
+		t.Errorf("got %v and %d parts with scores, want %v and 1", got, len(r.parts()), want)
+	}
+}
+
+func TestHeldOutScoreHidesNoFalseCallOfAStation(t *testing.T) {
+	const text = `{name: p, budget: 1s, model: m, report_at: 0.1, classes: {"*": {review_at: 0.5}}}`
+	r, err := recipe.Parse("", []byte(text), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		atStation, heldOut float64
+		isFalseCall        bool
+	}{{0.2, 0.3, false}, {0.2, 0.7, true}, {0.9, 0.3, true}} {
+		seen := inspection.Candidate{Class: "anomaly", Score: c.atStation, Box: inspection.Box{X2: 9, Y2: 9}}
+		facts := &inspection.ImageFacts{Width: 9, Height: 9, Mean: 100, Contrast: 30}
+		ruling := r.Judge(
+			inspection.Observation{Completed: true, Facts: facts, Candidates: []inspection.Candidate{seen}},
+		)
+		j := inspection.Judgement{Verdict: ruling.Verdict, Source: ruling.Source, Defects: ruling.Defects, Facts: facts}
+		im := image{item: inspection.TestItem{Kind: inspection.TestGood}}
+		im.heldOut = []inspection.Defect{{Class: "anomaly", Score: c.heldOut}}
+		if im.scoreWith(thresholds.NewScorer(r), j, j); im.row().IsFalseCall() != c.isFalseCall {
+			t.Errorf("%+v: got %v", c, im.Verdict)
+		}
 	}
 }
 

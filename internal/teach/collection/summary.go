@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/internal/teach/train"
@@ -19,7 +20,7 @@ func (r result) summary() *assayv1.CollectionSummary {
 		Recipe:      proto.FromRecipeRef(r.version.Recipe.Ref()),
 		Model:       proto.FromModelRef(r.version.Model),
 		Images:      proto.FromInt(len(r.images)),
-		Counts:      countBySource(r.parts()),
+		Counts:      countBySource(r.countedParts()),
 		Mistakes:    r.mistakes(),
 		Problem:     r.problem,
 		Relabelled:  r.relabelled(),
@@ -92,27 +93,20 @@ func (r result) advice(goodParts, badParts int) (all []assayv1.Advice) {
 
 func countBySource(all []thresholds.Part) (counts []*assayv1.SourceCounts) {
 	for _, source := range sources {
-		n := &assayv1.SourceCounts{Source: proto.EnumByName[assayv1.ScoreSource](source)}
+		var sum tally.Counts
 		for _, p := range all {
-			switch {
-			case p.Source != source:
-			case p.Truth == inspection.TruthGood:
-				n.Good++
-				if !p.Passes() {
-					n.Flagged++
-				}
-			case p.MarkedObjects > 0:
-				n.Bad += proto.FromInt(p.MarkedObjects)
-				n.Missed += proto.FromInt(p.MissedObjects)
-			default:
-				n.Bad++
-				if p.Passes() {
-					n.Missed++
-				}
+			if p.Source == source {
+				sum.Add(p.Row)
 			}
 		}
-		if n.Good+n.Bad > 0 {
-			counts = append(counts, n)
+		if sum.Good+sum.Bad > 0 {
+			counts = append(counts, &assayv1.SourceCounts{
+				Source:  proto.EnumByName[assayv1.ScoreSource](source),
+				Good:    proto.FromInt(sum.Good),
+				Flagged: proto.FromInt(sum.FalseCalls),
+				Bad:     proto.FromInt(sum.Bad),
+				Missed:  proto.FromInt(sum.Missed),
+			})
 		}
 	}
 	return counts

@@ -68,6 +68,9 @@ func TestEachAdviceAppearsAndDisappears(t *testing.T) {
 
 func TestAFalseCallOnTheGoodSideDoesNotFindABadPart(t *testing.T) {
 	r := newResult()
+	for i := range r.images {
+		r.images[i].kept.Draft = &inspection.Judgement{}
+	}
 	r.images[0].Verdict = inspection.Pass
 	r.images[40].item.Part = "0"
 	r.images[40].Verdict = inspection.Review

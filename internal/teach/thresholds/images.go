@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -124,14 +125,8 @@ type Part struct {
 	Images   []Image
 	// Selected is true for a good part that is in the collection only because a model had flagged it.
 	Selected bool
-	// MarkedObjects counts the bad objects that are marked in the images, and MissedObjects those that are not found. Each
-	// entry of Images is then the weakest object of its image.
-	MarkedObjects, MissedObjects int
-}
-
-// Passes reports whether all of the part's images pass.
-func (p Part) Passes() bool {
-	return !slices.ContainsFunc(p.Images, func(im Image) bool { return im.Verdict != inspection.Pass })
+	// Row is how the part counts. If it has marked objects, each entry of Images is the weakest object of its image.
+	Row tally.Row
 }
 
 // scoredPart returns a part's scores for one class. A bad part counts as found if it does not pass, because its label

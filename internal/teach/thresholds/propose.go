@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 )
 
 const (
@@ -105,7 +106,7 @@ func flaggedShare(parts []inspection.ScoredPart, at float64) float64 {
 }
 
 // outcome counts the verdicts that the parts would have received with the thresholds `to`. The web console has a copy
-// of this logic in web/src/thresholds/outcome.ts. Both copies are tested with testdata/outcomes.json.
+// of this logic in web/src/console/thresholds/outcome.ts. Both copies are tested with testdata/outcomes.json.
 func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) Outcome {
 	o := Outcome{Thresholds: to}
 	count := func(n *int, is bool) {
@@ -113,7 +114,9 @@ func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) O
 			*n++
 		}
 	}
+	var mistakes tally.Counts
 	for _, p := range parts {
+		mistakes.Add(tally.OfScores(p, to))
 		v := p.Verdict(to)
 		good := p.Truth == inspection.TruthGood
 		passes := v == inspection.Pass && to.ReviewAt >= p.Floor
@@ -122,12 +125,12 @@ func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) O
 		count(&o.Unknown, v == inspection.Pass && !passes)
 		count(&o.Review, v == inspection.Review)
 		count(&o.Fail, v == inspection.Fail)
-		count(&o.Missed, p.Missed(to))
-		count(&o.FalseCalls, good && v != inspection.Pass)
 		count(&o.FalseRejects, good && v == inspection.Fail)
 		count(&o.Saved, good && noLongerCalled)
 		count(&o.UndecidedReleased, p.Truth == inspection.TruthUndecided && noLongerCalled)
 	}
+	o.Missed = mistakes.Missed
+	o.FalseCalls = mistakes.FalseCalls
 	return o
 }
 

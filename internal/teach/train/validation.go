@@ -2,11 +2,13 @@ package train
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/models"
 )
@@ -66,37 +68,31 @@ func (s HeldOutScore) CountedPart() string {
 // At returns how many good images would be flagged (falseCalls) and how many bad images would be missed (escapes) at
 // the given threshold.
 func (v Validation) At(threshold float64) (falseCalls, escapes int) {
+	var counts tally.Counts
 	for _, s := range v.Scores {
-		switch called := s.Score >= threshold; {
-		case called && !s.Defective:
-			falseCalls++
-		case !called && s.Defective:
-			escapes++
-		}
+		counts.Add(tally.OfCall(s.Defective, s.Score >= threshold))
 	}
-	return falseCalls, escapes
+	return counts.FalseCalls, counts.Missed
 }
 
 // Parts counts the model's errors per physical part rather than per image. A part is flagged if any of its images is
 // called. Each bad object is a part, whereas the good objects of an image count together, because one of them stops all.
-func (v Validation) Parts() (counts models.HeldOut) {
-	good := map[string]bool{} // These two maps record, for each good or bad part, whether the model has flagged it.
-	bad := map[string]bool{}
-	for _, s := range v.Scores {
-		called, count := good, &counts.FalseCalls
-		if s.Defective {
-			called, count = bad, &counts.Found
-		}
-		part := s.CountedPart()
-		isCalled := s.IsCalled()
-		if !called[part] && isCalled {
-			*count++
-		}
-		called[part] = called[part] || isCalled
+func (v Validation) Parts() models.HeldOut {
+	type part struct {
+		name  string
+		isBad bool
 	}
-	counts.GoodParts = len(good)
-	counts.BadParts = len(bad)
-	return counts
+	rows := map[part]tally.Row{}
+	for _, s := range v.Scores {
+		p := part{s.CountedPart(), s.Defective}
+		rows[p] = rows[p].Join(tally.OfCall(s.Defective, s.IsCalled()))
+	}
+	return HeldOutOf(tally.Of(slices.Collect(maps.Values(rows))...))
+}
+
+// HeldOutOf returns the counts of held-out parts in the form that a manifest records.
+func HeldOutOf(c tally.Counts) models.HeldOut {
+	return models.HeldOut{BadParts: c.Bad, Found: c.Found(), GoodParts: c.Good, FalseCalls: c.FalseCalls}
 }
 
 // validate builds the cross-validation report for the training images, at the model's threshold.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
@@ -135,25 +136,18 @@ func (t *TrainTask) describeDetector(m *train.DetectorModel) Detected {
 
 // recordHeldOutDefects gives the held-out images of a detector of defects their scores, as a surface model's images have
 // them, and counts the outcomes. A bad image from production is not counted, because a model has selected it.
-func recordHeldOutDefects(m *train.DetectorModel, origins map[string]models.TrainingImage) (counts models.HeldOut) {
+func recordHeldOutDefects(m *train.DetectorModel, origins map[string]models.TrainingImage) models.HeldOut {
+	var counts tally.Counts
 	for _, x := range m.Images {
 		origin := origins[x.Name]
 		origin.Bad = len(x.Boxes) > 0
 		if x.HeldOut != nil {
 			origin.HeldOutScore = max(math.Floor(x.HeldOut.Score*1e4), 1) / 1e4 // The value 0 would mean "unknown".
-			called := 0
-			if x.HeldOut.Score >= inspection.DoubtfulScore {
-				called = 1
-			}
-			if !origin.Bad {
-				counts.GoodParts++
-				counts.FalseCalls += called
-			} else if origin.Independent {
-				counts.BadParts++
-				counts.Found += called
+			if !origin.Bad || origin.Independent {
+				counts.Add(tally.OfCall(origin.Bad, x.HeldOut.Score >= inspection.DoubtfulScore))
 			}
 		}
 		origins[x.Name] = origin
 	}
-	return counts
+	return train.HeldOutOf(counts)
 }

@@ -36,14 +36,15 @@ export function MistakeCounts({ now, before }: Props) {
   }
   if (now.bad + now.good === 0) {
     if (now.pending) return text.untested(now.pending)
+    if (now.refusedBad) return text.nothingJudged(now.refusedBad)
     return now.notHeldOut ? text.nothingHeldOut(now.notHeldOut) : null
   }
   let title = text.both(missed, falseCalls)
   if (now.good === 0) title = text.onlyBad(missed)
   if (now.bad === 0) title = text.onlyGood(falseCalls)
-  const notes = (['fitted', 'taught', 'notHeldOut', 'badFromLine', 'pending'] as const).flatMap(
-    (kind) => (now[kind] ? [text.notes[kind](now[kind])] : []),
-  )
+  const notes = (
+    ['fitted', 'taught', 'notHeldOut', 'badFromLine', 'refusedBad', 'pending'] as const
+  ).flatMap((kind) => (now[kind] ? [text.notes[kind](now[kind])] : []))
   return (
     <span className="mistake-counts">
       <span>{title}</span> {notes.length > 0 && <span className="muted">{text.aside(notes)}</span>}
@@ -98,7 +99,7 @@ export function useDraftMistakes({ recipe, draft, isActive, user }: DraftOptions
   // The product's header tests the active version.
   const interval = now?.pending ? whileTesting : undefined
   const before = countsOf(useSummary(isActive ? recipe : undefined, { interval }))
-  if (!now || now.bad + now.good + now.pending + now.notHeldOut === 0) return null
+  if (!now || now.bad + now.good + now.pending + now.notHeldOut + now.refusedBad === 0) return null
   return (
     <p className="draft-mistakes">
       <MistakeCounts now={now} before={before ?? undefined} />

@@ -1,4 +1,5 @@
-// Misses and false calls on labelled images. Mirrors collection.result.mistakes (ADR 0177). Pure functions.
+// Misses and false calls, for what the node has not seen yet: an unsaved recipe, or the position of a slider.
+// The node counts in inspection/tally, whose testdata/rows.json tests both (ADR 0177). Pure functions.
 import type { Verdict } from '../../state/item.ts'
 import type { Mistakes } from '../../wire.gen.ts'
 
@@ -26,9 +27,13 @@ export function mistakeOf({ label, verdict }: Counted): Mistake | undefined {
   if (label === 'good' && verdict && verdict !== 'PASS') return 'flagged'
 }
 
+/** A bad image that could not be judged is neither found nor missed. */
+const isRefusedBad = ({ label, verdict }: Counted) => label === 'bad' && verdict === 'UNDETERMINED'
+
 export function countMistakes(images: Counted[]): Mistakes {
   const labelled = images.filter(({ label }) => label !== 'unlabelled')
-  const judged = labelled.filter(({ verdict }) => verdict)
+  const tested = labelled.filter(({ verdict }) => verdict)
+  const judged = tested.filter((it) => !isRefusedBad(it))
   const counted = judged.filter((it) => !it.isNotHeldOut)
   const count = (matches: (image: Counted) => unknown) => counted.filter(matches).length
   const withObjects = counted.filter((it) => it.label === 'bad' && it.markedObjects)
@@ -41,7 +46,8 @@ export function countMistakes(images: Counted[]): Mistakes {
     ofObjects: count((it) => it.hasObjects) + withObjects.length > 0,
     good: count(({ label }) => label === 'good'),
     falseCalls: count((it) => mistakeOf(it) === 'flagged'),
-    pending: labelled.length - judged.length,
+    refusedBad: tested.length - judged.length,
+    pending: labelled.length - tested.length,
     notHeldOut: judged.length - counted.length,
     fitted: count((it) => it.isFitted),
     taught: count((it) => it.isTaught),

@@ -1,6 +1,7 @@
 // What thresholds would have done. internal/teach/thresholds/propose.go does the same, and its
 // testdata/outcomes.json tests both.
 import type { ScoredPart, SourceCounts, Thresholds } from '../../wire.gen.ts'
+import { countMistakes, mistakeOf, type Counted } from '../collection/mistakes.ts'
 
 export const truths = ['good', 'defective', 'other_defect', 'undecided'] as const
 
@@ -24,6 +25,16 @@ function verdict(part: ScoredPart, thresholds: Thresholds): 'pass' | 'review' | 
     : 'pass'
 }
 
+/** How a part counts. A bad part is missed if only a false call beside its defect stops it. */
+function countedAt(part: ScoredPart, at: Thresholds): Counted {
+  if (part.truth === 'TRUTH_UNDECIDED') return { label: 'unlabelled' }
+  const isGood = part.truth === 'TRUTH_GOOD'
+  const isCalled = isGood
+    ? verdict(part, at) !== 'pass'
+    : part.foundByOthers || reaches(part.defectScore, at.reviewAt)
+  return { label: isGood ? 'good' : 'bad', verdict: isCalled ? 'REVIEW' : 'PASS' }
+}
+
 /** The parts behind each figure. */
 export function simulate(parts: ScoredPart[], current: Thresholds, to: Thresholds) {
   const [uncalled, review, fail] = ['pass', 'review', 'fail'].map((v) =>
@@ -38,13 +49,7 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
     review,
     fail,
     unknown: uncalled.filter((part) => to.reviewAt < part.floor),
-    missed: parts.filter(
-      (part) =>
-        !good(part) &&
-        !undecided(part) &&
-        !part.foundByOthers &&
-        !reaches(part.defectScore, to.reviewAt),
-    ),
+    missed: parts.filter((part) => mistakeOf(countedAt(part, to)) === 'missed'),
     // Such a part is caught by luck: the next one may have this defect alone.
     onlyByOthers: parts.filter(
       (part) =>
@@ -52,7 +57,7 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
         part.foundByOthers &&
         !reaches(part.defectScore, to.reviewAt),
     ),
-    falseCalls: [...review, ...fail].filter(good),
+    falseCalls: [...review, ...fail].filter((part) => mistakeOf(countedAt(part, to)) === 'flagged'),
     falseRejects: fail.filter(good),
     saved: noLongerCalled.filter(good),
     undecidedReleased: noLongerCalled.filter(undecided),
@@ -69,15 +74,8 @@ export function countBySource(parts: ScoredPart[], at: Thresholds): SourceCounts
   const labelled = parts.filter(({ truth }) => truth !== 'TRUTH_UNDECIDED')
   return [...new Set(labelled.map(({ source }) => source))].sort().map((source) => {
     const own = labelled.filter((part) => part.source === source)
-    const good = own.filter(({ truth }) => truth === 'TRUTH_GOOD')
-    const bad = own.filter(({ truth }) => truth !== 'TRUTH_GOOD')
-    return {
-      source,
-      good: good.length,
-      flagged: countFlagged(good, at),
-      bad: bad.length,
-      missed: bad.length - countFlagged(bad, at),
-    }
+    const { good, falseCalls, bad, missed } = countMistakes(own.map((part) => countedAt(part, at)))
+    return { source, good, flagged: falseCalls, bad, missed }
   })
 }
 

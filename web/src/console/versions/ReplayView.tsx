@@ -141,7 +141,8 @@ const mistakesOf = (
   { all, learned, fittedImages, badParts, badObjects }: ReplayReport,
   side: 'draft' | 'baseline',
 ) => ({
-  bad: badParts,
+  bad: badParts - all[side].refused,
+  refusedBad: all[side].refused,
   badObjects,
   ofObjects: badObjects > 0,
   missed: all[side].missed,

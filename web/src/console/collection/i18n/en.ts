@@ -15,6 +15,7 @@ export const en = {
     onlyBad: (missed: string) => `Missed ${missed}`,
     onlyGood: (falseCalls: string) => `False calls ${falseCalls}`,
     untested: (n: number) => `Labelled images that are not tested yet: ${n}.`,
+    nothingJudged: (n: number) => `Untested: the product refuses to judge its bad images (${n}).`,
     nothingHeldOut: (n: number) =>
       `Untested: the model has learned all labelled images (${n}), so none is left to test it.`,
     aside: (notes: string[]) => `(${notes.join(', ')})`,
@@ -23,6 +24,7 @@ export const en = {
       taught: (n: number) => `${n} taught`,
       notHeldOut: (n: number) => `${n} more taught, but not counted`,
       badFromLine: (n: number) => `${n} bad from the line`,
+      refusedBad: (n: number) => `${n} more bad, but not judged`,
       pending: (n: number) => `${n} not tested yet`,
     },
     fitted: (n: number) =>

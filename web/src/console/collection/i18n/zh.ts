@@ -13,6 +13,7 @@ export const zh: typeof en = {
     onlyBad: (missed) => `漏检 ${missed}`,
     onlyGood: (falseCalls) => `误报 ${falseCalls}`,
     untested: (n) => `尚未测试的已标注图像：${n} 张。`,
+    nothingJudged: (n) => `未经测试：产品拒绝判定其 ${n} 张不良图像。`,
     nothingHeldOut: (n) => `未经测试：模型已学习全部 ${n} 张已标注图像，且没有这些图像的留出结果。`,
     aside: (notes) => `（${notes.join('，')}）`,
     notes: {
@@ -20,6 +21,7 @@ export const zh: typeof en = {
       taught: (n) => `${n} 张用于示教`,
       notHeldOut: (n) => `另有 ${n} 张用于示教而未计入`,
       badFromLine: (n) => `${n} 张不良图像来自产线`,
+      refusedBad: (n) => `另有 ${n} 张不良图像未能判定`,
       pending: (n) => `${n} 张尚未测试`,
     },
     fitted: (n) =>
