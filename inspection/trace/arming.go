@@ -15,8 +15,8 @@ type ArmState struct {
 	Fault   bool               // Fault is true if images are missing or may show another part.
 	// SetupMode is true if the part may not pass because it was requested in setup mode.
 	SetupMode bool
-	// Refusal is the code of the interlock's problem, such as PART_HELD. It is set only if Why is its text.
-	Refusal inspection.ProblemCode
+	// Refusal is the interlock's problem, such as PART_HELD. It is nil unless Why is its text.
+	Refusal *inspection.Problem
 
 	Summary inspection.PartSummary
 }

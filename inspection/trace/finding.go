@@ -115,8 +115,8 @@ func (run *Run) HasUnresolvedFindings() bool {
 // serialOf returns the serial of the part to which f applies.
 func (run *Run) serialOf(f ViewFinding) string { return cmp.Or(f.Serial, run.Serial) }
 
-// UnresolvedFinding is a finding that still counts against a part. It keeps the part from passing at some or all
-// stations, as FindingPolicy decides.
+// UnresolvedFinding is a finding that still counts against a part. FindingPolicy says at which stations it
+// keeps the part from passing.
 type UnresolvedFinding struct {
 	FoundIn inspection.ResultID `json:"part"` // FoundIn is the id of the Run in which the finding was made.
 	Ordinal int                 `json:"run"`
@@ -153,6 +153,10 @@ func (run *Run) FindingsAgainst(serial string) (unresolved []UnresolvedFinding) 
 		if slices.ContainsFunc(run.Views, failsView) {
 			verdict = inspection.Fail
 		}
+		// The entry also stands for the milder findings of its view, and one of those may be newer than the repair.
+		needsRepair := slices.ContainsFunc(run.Findings, func(other ViewFinding) bool {
+			return other.sameSide(f) && other.ClearedBy == 0 && other.Repaired == 0
+		})
 		unresolved = append(unresolved, UnresolvedFinding{
 			FoundIn:  run.ID,
 			Ordinal:  run.Ordinal,
@@ -160,7 +164,7 @@ func (run *Run) FindingsAgainst(serial string) (unresolved []UnresolvedFinding) 
 			Recipe:   f.Recipe,
 			Kind:     f.Kind,
 			Verdict:  verdict,
-			Repaired: f.Repaired != 0,
+			Repaired: !needsRepair,
 		})
 	}
 	return unresolved

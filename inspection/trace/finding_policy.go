@@ -15,11 +15,14 @@ const RetestSpacing = 10 * time.Second
 // FindingPolicy decides where a finding blocks a part, and what clears the finding. The zero value is the strictest
 // policy.
 //
-//   - If Assay reported a defect (FindingCalled), the part is blocked at that station and at others with the same
-//     recipe. To clear it, the part must pass after a repair, or pass a permitted retest.
-//   - If a person marked the part as bad (FindingBad), it is blocked at all stations until it is repaired and then
-//     passes.
-//   - If the part is on hold, it is blocked at all stations, and inspecting it again does not help.
+// An unresolved finding blocks its part at every station, whether a model or a person made it. Once a repair is
+// recorded, the part may again pass the stations that it had passed before the finding, so that it can return to the
+// station that verifies the repair.
+//
+// The kinds of finding differ in what clears them:
+//   - If Assay reported a defect (FindingCalled), the part must pass after a repair, or pass a permitted retest.
+//   - If a person marked the part as bad (FindingBad), it must pass after a repair.
+//   - If the part is on hold, neither a repair nor a new run helps.
 //
 // An operator can also clear any finding by reviewing the frame that caused it; see Result.State.
 type FindingPolicy struct {
@@ -28,6 +31,12 @@ type FindingPolicy struct {
 	// SerialsPerProduct means that different products may use the same serial number. Two runs then show the same part
 	// only if both the serial and the product match.
 	SerialsPerProduct bool
+	// Independent lists the stations that answer only for themselves, each as LINE/STATION. Another station's defects
+	// and suspect ranges do not block a part there. A hold still does.
+	Independent []string
+	// RunsAt returns the part's runs at the station of `run`, including the superseded ones. If RunsAt is nil, a
+	// repaired part may return through no station.
+	RunsAt func(run *Run) []*Run
 	// Succeeds reports whether `run` is a valid successor to `old`, which found the defect f. It lets a repaired part
 	// pass even though the view or recipe that found f no longer exists. If Succeeds is nil, the answer is always no.
 	Succeeds func(run, old *Run, f ViewFinding) bool
@@ -38,11 +47,32 @@ func (policy FindingPolicy) SamePart(a, b *Run) bool {
 	return !policy.SerialsPerProduct || a.SameProduct(b)
 }
 
-// reaches reports whether finding f, such as a defect, carries over from the run `old` to `run` and prevents it from
+// IsIndependent reports whether the station of `run` answers only for itself.
+func (policy FindingPolicy) IsIndependent(run *Run) bool {
+	return len(policy.Independent) > 0 && slices.Contains(policy.Independent, run.Line+"/"+run.Station)
+}
+
+// reaches reports whether an unresolved finding of the given kind, which was made in the run `old`, keeps `run` from
 // passing.
-func (policy FindingPolicy) reaches(run, old *Run, f UnresolvedFinding) bool {
-	return policy.SamePart(run, old) &&
-		(f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
+func (policy FindingPolicy) reaches(run, old *Run, kind inspection.Finding, repaired bool) bool {
+	switch {
+	case !policy.SamePart(run, old):
+		return false
+	case run.SameStation(old) || kind.IsHold():
+		return true
+	}
+	return !policy.IsIndependent(run) && !(repaired && policy.passedBefore(run, old))
+}
+
+// passedBefore reports whether the part had passed the station of `run` before it was inspected in `old`.
+//
+// The time of the images counts, and not the time of the finding. An operator may reject an image after the part has
+// passed the last station, and the repair must then be verified before the part passes that station again.
+func (policy FindingPolicy) passedBefore(run, old *Run) bool {
+	return policy.RunsAt != nil && slices.ContainsFunc(policy.RunsAt(run), func(earlier *Run) bool {
+		return earlier.Order.Start < old.Order.Start && earlier.OwnVerdict() == inspection.Pass &&
+			policy.SamePart(earlier, run)
+	})
 }
 
 // MarkRepaired marks the findings that repair r has fixed. `at` is the run that the repair refers to, and `runs` lists
@@ -56,10 +86,10 @@ func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 	hasLocal := slices.ContainsFunc(at.UnresolvedFindings(), func(f UnresolvedFinding) bool { return f.Station == "" })
 	onlyLocal := hasLocal && r.Line+r.Station != ""
 	for _, old := range runs {
-		stops := slices.ContainsFunc(at.Inherited, func(f UnresolvedFinding) bool { return f.FoundIn == old.ID })
 		for i, f := range old.Findings {
 			open := f.ClearedBy == 0 && f.Repaired == 0 && f.Since <= r.Instant && old.serialOf(f) == at.Serial
-			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) || stops && !onlyLocal
+			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) ||
+				!onlyLocal && policy.reaches(at, old, f.Kind, false)
 			if open && concerned && policy.SamePart(at, old) {
 				old.Findings[i].Repaired = r.Instant
 				old.CloseWindow(r.Instant)
@@ -198,7 +228,7 @@ func (policy FindingPolicy) Inherit(run *Run, runs []*Run, overflow *Run) {
 			continue
 		}
 		for _, f := range old.FindingsAgainst(run.Serial) {
-			if old != overflow && !policy.reaches(run, old, f) {
+			if old != overflow && !policy.reaches(run, old, f.Kind, f.Repaired) {
 				continue
 			}
 			if !old.SameStation(run) || old.Serial != run.Serial {
@@ -230,7 +260,9 @@ func (policy FindingPolicy) awaitsViews(run, old *Run, s UnresolvedFinding) bool
 	// not reached this one yet.
 	hasNewView := slices.ContainsFunc(run.Views, func(v ViewTally) bool { return !old.hasView(v.View) })
 	cameBefore := run.usesRecipe(s.Recipe) && !run.hasView(s.View) && !hasNewView
-	expected := cameBefore || slices.Contains(run.Missing(), s.View)
+	// A station with another recipe may have a view of the same name, but that view verifies no repair.
+	looksAlike := run.SameStation(old) || run.usesRecipe(s.Recipe) || run.usesRecipe(old.Recipe)
+	expected := cameBefore || looksAlike && slices.Contains(run.Missing(), s.View)
 	return (expected || !run.Complete) && slices.ContainsFunc(old.Findings, func(f ViewFinding) bool {
 		same := f.View == s.View && f.Recipe == s.Recipe && f.Kind == s.Kind && old.serialOf(f) == run.Serial
 		covers := expected || run.coversFinding(old, &f)

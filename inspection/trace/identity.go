@@ -87,6 +87,12 @@ func (run *Run) usesRecipe(name string) bool {
 		slices.ContainsFunc(run.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
 }
 
+// IdentifiesPart reports whether run.Serial belongs to a production part, rather than to a reusable carrier or a
+// challenge part.
+func (run *Run) IdentifiesPart() bool {
+	return run.Serial != "" && !run.Carrier && !run.IsChallengePart
+}
+
 // SameStation reports whether two runs took place at the same station.
 func (run *Run) SameStation(other *Run) bool {
 	return run.Line == other.Line && run.Station == other.Station

@@ -10,8 +10,8 @@ import (
 // SuspectRange is a period in which a station's results cannot be trusted. When a station fails a challenge, it may
 // have been faulty ever since the last challenge that it passed.
 //
-// The interlock refuses every part inspected in that period, whatever its recipe, until an engineer frees the parts or
-// puts them on hold. Inspecting a part again after the period also clears the suspicion.
+// The interlock refuses every part inspected in that period, whatever its recipe and at every station, until an
+// engineer frees the parts or puts them on hold.
 type SuspectRange struct {
 	// ID is borrowed from the run in which the station failed its challenge, so it stays the same if the range is
 	// rebuilt after a restore.

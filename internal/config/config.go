@@ -58,10 +58,11 @@ func Default() Config {
 func DefaultPlant() Plant {
 	return Plant{
 		Parts: Parts{
-			NoRead:          []string{},
-			MaxRuns:         8,
-			CarrierStations: []string{},
-			SharedStations:  []string{},
+			NoRead:              []string{},
+			MaxRuns:             8,
+			IndependentStations: []string{},
+			CarrierStations:     []string{},
+			SharedStations:      []string{},
 		},
 		Arming: Arming{
 			Stations: []string{},

@@ -56,10 +56,14 @@ type Parts struct {
 	// operator judged bad. With 0, every defect must be repaired or marked as a false call.
 	MaxRetests int `koanf:"max_retests"`
 	// Set this if different products may have the same serial. A part is then identified by its serial plus the GTIN or
-	// part number in its barcode. If the barcode has neither, each recipe counts as a separate product. A part that is
-	// put on hold or marked bad under one recipe can then still pass under another. When asked about a serial, a
+	// part number in its barcode. If the barcode has neither, each recipe counts as a separate product. A part that has a
+	// defect, is suspect or is on hold under one recipe can then still pass under another. When asked about a serial, a
 	// station uses its newest inspection of that serial.
 	SerialsPerProduct bool `koanf:"serials_per_product"`
+	// Stations, each as LINE/STATION, that answer only for themselves. A part may pass there although it has a defect at
+	// another station, or is suspect there. List a station if your plant routes bad parts through it on purpose, for
+	// example to sort them out further down the line. A hold still stops a part at these stations.
+	IndependentStations []string `koanf:"independent_stations"`
 	// Stations, each as LINE/STATION, where the serial identifies a reusable carrier rather than the part. Every
 	// inspection there counts as a new part. A bad part can therefore pass if it is inspected repeatedly until an image
 	// looks good.

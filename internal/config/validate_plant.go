@@ -33,6 +33,9 @@ func (c Parts) validate(p *problems) {
 		c.MaxRuns)
 	p.require(c.MaxRetests >= 0 && c.MaxRetests <= 10, "parts.max_retests", "is %d: give 0 to 10", c.MaxRetests)
 	const noLine = "%q names no line: write it like line-1/station-1"
+	for _, s := range c.IndependentStations {
+		p.require(strings.Contains(s, "/"), "parts.independent_stations", noLine, s)
+	}
 	for _, s := range c.CarrierStations {
 		p.require(strings.Contains(s, "/"), "parts.carrier_stations", noLine, s)
 	}

@@ -52,9 +52,3 @@ func undetermined(reason inspection.Reason) vetoFunc {
 func findingVeto(verdict inspection.Verdict, why string) Veto {
 	return Veto{Verdict: verdict, Reason: inspection.ReasonFinding, Detail: "this image is good, but " + why}
 }
-
-// identifiesProduct reports whether run.Serial belongs to a real product, rather than to a reusable carrier or a
-// challenge part.
-func identifiesProduct(run *trace.Run) bool {
-	return run.Serial != "" && !run.Carrier && !run.IsChallengePart
-}

@@ -47,6 +47,7 @@ type Decision struct {
 	refusal Refusal
 	problem inspection.ProblemCode
 	why     string
+	origin  origin
 	run     *trace.Run
 	// separable is true if a refused part's units, such as the boards of a panel, may still pass individually. This is
 	// so only if the part was refused solely for what this run's images show. See Units.
@@ -74,19 +75,16 @@ const problemUnchecked inspection.ProblemCode = "PART_UNCHECKED"
 
 // Problem returns the refusal as a code with parameters, from which the page writes its own sentence. The problem has
 // no text, because Why returns that. It is zero if the part may pass.
+//
+// If the part was inspected, the parameters are station, recipe, serial, id (the run's first result) and, if views are
+// missing, views. If the reason lies at another station, origin_station and origin_recipe say where.
 func (d Decision) Problem() inspection.Problem {
 	if d.allowed {
 		return inspection.Problem{}
 	}
-	return ProblemOf(cmp.Or(d.problem, problemUnchecked), d.run)
-}
-
-// ProblemOf returns the problem with which the interlock has refused a run, given the problem's code. The parameters
-// are station, recipe, serial, id (the run's first result) and, if views are missing, views. A nil run gives no
-// parameters, and an empty code gives the zero Problem.
-func ProblemOf(code inspection.ProblemCode, run *trace.Run) inspection.Problem {
-	p := inspection.Problem{Code: code}
-	if code == "" || run == nil {
+	p := inspection.Problem{Code: cmp.Or(d.problem, problemUnchecked)}
+	run := d.run
+	if run == nil {
 		return p
 	}
 	p.Params = map[string]string{
@@ -97,6 +95,10 @@ func ProblemOf(code inspection.ProblemCode, run *trace.Run) inspection.Problem {
 	}
 	if missing := run.Missing(); len(missing) > 0 {
 		p.Params["views"] = strings.Join(missing, ", ")
+	}
+	if d.origin.station != "" {
+		p.Params["origin_station"] = d.origin.station
+		p.Params["origin_recipe"] = d.origin.recipe
 	}
 	return p
 }
@@ -120,6 +122,7 @@ func decide(e evidence) Decision {
 			d.refusal = r.code
 			d.problem = cmp.Or(fact.problem, r.problem)
 			d.why = fact.why
+			d.origin = fact.origin
 		}
 	}
 	if d.allowed {

@@ -15,7 +15,21 @@ type Fact struct {
 	why   string
 	// problem replaces the rule's code, if the rule has several remedies.
 	problem inspection.ProblemCode
+	origin  origin
 }
+
+// origin says at which other station, and under which recipe, the reason for a refusal arose. It is zero if the reason
+// arose at the station that was asked.
+type origin struct {
+	station string // LINE/STATION
+	recipe  string
+}
+
+func (o origin) String() string { return fmt.Sprintf("%s (product %q)", o.station, o.recipe) }
+
+// sharedSerialHint ends a refusal whose reason arose at another station, because that station may have seen another
+// product's part with the same serial.
+const sharedSerialHint = "; if that was another part with the same serial, set parts.serials_per_product"
 
 type factState uint8
 
@@ -40,6 +54,11 @@ func RefuseIf(condition bool) Fact {
 // Refuse returns a Fact that refuses the part, even if the message is empty. Prefer Refuse to RefuseIf when only the
 // caller knows the details for the message, such as a node's name.
 func Refuse(why string) Fact { return Fact{state: stateRefuses, why: why} }
+
+// RefuseFor returns a Fact that refuses the part because of its run at another station.
+func RefuseFor(other *trace.Run) Fact {
+	return Fact{state: stateRefuses, origin: origin{other.Line + "/" + other.Station, other.Recipe}}
+}
 
 // Refuses reports whether the check found a reason to refuse the part. It returns false both when the check passed and
 // when the result is unknown.
@@ -68,8 +87,8 @@ type Facts struct {
 	NotInspected Fact // NotInspected refuses the part if the database has no matching run.
 	// ChallengePart refuses the part if it is a challenge part, or was one when it was inspected.
 	ChallengePart Fact
-	// Suspect refuses a part if the station went on to fail its next challenge. The station may already have been
-	// faulty when it inspected the part.
+	// Suspect refuses a part if a station that inspected it went on to fail its next challenge, and so may already have
+	// been faulty. If that was another station, create the fact with RefuseFor.
 	Suspect Fact
 	// Restored refuses a part that was inspected before the database was restored from a backup, because a later FAIL
 	// may have been lost. An admin can lift this refusal.

@@ -13,10 +13,10 @@ import (
 var findings = rule{
 	code:    RefusalVerdict,
 	problem: "PART_DEFECTIVE",
-	when: "The part has a [finding](../explanation/interlock.md#findings) in this run or an earlier one: a " +
-		"called defect, an operator's decision that the part is bad, or a hold.",
+	when: "The part has an open [finding](../explanation/interlock.md#findings) from this station or another one: " +
+		"a called defect, an operator's decision that the part is bad, or a hold.",
 	remedy: "Decide the finding on the review page. If the defect is real, record its repair, and then inspect " +
-		"the part again.",
+		"the part again at the station that found the defect.",
 	check: withRun(func(e evidence) Fact {
 		unresolved := e.Run.UnresolvedFindings()
 		if len(unresolved) == 0 {
@@ -33,6 +33,11 @@ var findings = rule{
 		remedy := findingRemedy(next, e.Run.Missing())
 		fact := refusef("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), remedy.Text)
 		fact.problem = remedy.Code
+		elsewhere := next.Station != "" && (next.Line != e.Run.Line || next.Station != e.Run.Station)
+		if elsewhere && !next.AwaitsViews {
+			fact.origin = originOf(next)
+			fact.why += sharedSerialHint
+		}
 		return fact
 	}),
 	perUnit: true,
@@ -45,7 +50,7 @@ var findings = rule{
 				verdict = inspection.Strictest(verdict, f.Verdict)
 			}
 		}
-		if verdict == inspection.Pass || !identifiesProduct(run) {
+		if verdict == inspection.Pass || !run.IdentifiesPart() {
 			return Veto{}
 		}
 		return findingVeto(verdict, why)
@@ -61,15 +66,17 @@ func clearingEffort(f trace.UnresolvedFinding) int {
 	return int(f.Kind)
 }
 
+func originOf(f trace.UnresolvedFinding) origin { return origin{f.Line + "/" + f.Station, f.Recipe} }
+
 func describeFinding(f trace.UnresolvedFinding, serial string) string {
 	where := fmt.Sprintf("run %d", f.Ordinal)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Ordinal)
 	}
 	if f.Station != "" {
-		where += fmt.Sprintf(" at %s/%s", f.Line, f.Station)
+		where += " at " + originOf(f).String()
 		if f.Serial != serial {
-			where = fmt.Sprintf("an image with its code (result %s at %s/%s)", f.FoundIn, f.Line, f.Station)
+			where = fmt.Sprintf("an image with its code (result %s) at %s", f.FoundIn, originOf(f))
 		}
 	}
 	switch f.Kind {
@@ -86,6 +93,10 @@ func describeFinding(f trace.UnresolvedFinding, serial string) string {
 
 func findingRemedy(f trace.UnresolvedFinding, missing []string) inspection.Problem {
 	const ifGone = ", or with the station's present recipe if that is gone"
+	again := "measure it again"
+	if f.Station != "" {
+		again += " there"
+	}
 	switch {
 	case f.Kind.IsHold():
 		return inspection.Problemf("PART_HELD", "decide it on the review page")
@@ -100,9 +111,9 @@ func findingRemedy(f trace.UnresolvedFinding, missing []string) inspection.Probl
 			"a repair is recorded, so take a new image with recipe %q"+ifGone, f.Recipe)
 	case f.Kind == inspection.FindingBad:
 		return inspection.Problemf("PART_JUDGED_BAD",
-			"record its repair with 'assay parts repair', then measure it again")
+			"record its repair with 'assay parts repair', then %s", again)
 	default:
 		return inspection.Problemf("PART_DEFECTIVE",
-			"decide it on the review page, or record its repair with 'assay parts repair' and then measure it again")
+			"decide it on the review page, or record its repair with 'assay parts repair' and then %s", again)
 	}
 }

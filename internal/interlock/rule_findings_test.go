@@ -15,6 +15,20 @@ func TestRuleFindings(t *testing.T) {
 			veto:   Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
 		},
 		{
+			name: "a defect at another station",
+			change: func(e *evidence) {
+				f := inherit(e, inspection.FindingCalled)
+				f.Line = "line-1"
+				f.Station = "aoi"
+				f.Serial = e.Run.Serial
+				f.Recipe = "top"
+			},
+			want: `run 1 at line-1/aoi (product "top") has a called defect: decide it on the review page, or record ` +
+				"its repair with 'assay parts repair' and then measure it again there; if that was another part with " +
+				"the same serial, set parts.serials_per_product",
+			veto: Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+		{
 			name:   "an operator's rejection",
 			change: func(e *evidence) { inherit(e, inspection.FindingBad) },
 			want:   "an operator marked run 1 as bad: record its repair",

@@ -20,7 +20,7 @@ var otherProduct = rule{
 			e.Run.Serial, e.Run.Order.Product, e.Run.Order.SecondProduct)
 	}),
 	veto: func(run *trace.Run, why string) Veto {
-		if !identifiesProduct(run) {
+		if !run.IdentifiesPart() {
 			return Veto{}
 		}
 		return Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSerialConflict, Detail: why}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestRuleSuspect(t *testing.T) {
@@ -12,6 +13,12 @@ func TestRuleSuspect(t *testing.T) {
 			name:   "a good part",
 			change: func(e *evidence) { e.Suspect = RefuseIf(true) },
 			want:   "hold or free it",
+			veto:   Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSuspect},
+		},
+		{
+			name:   "at another station",
+			change: func(e *evidence) { e.Suspect = RefuseFor(&trace.Run{Line: "l", Station: "aoi", Recipe: "top"}) },
+			want:   `the station l/aoi (product "top") failed its next challenge`,
 			veto:   Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSuspect},
 		},
 		{

@@ -125,7 +125,11 @@ func partRules(c config.Parts, revision int) store.PartRules {
 		Revision: revision,
 		NoRead:   c.NoRead,
 		MaxRuns:  c.MaxRuns,
-		Findings: trace.FindingPolicy{MaxRetests: c.MaxRetests, SerialsPerProduct: c.SerialsPerProduct},
+		Findings: trace.FindingPolicy{
+			MaxRetests:        c.MaxRetests,
+			SerialsPerProduct: c.SerialsPerProduct,
+			Independent:       c.IndependentStations,
+		},
 		Carriers: c.CarrierStations,
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
@@ -223,8 +222,8 @@ func (t *Tx) insertResult(
 		result.Judgements = []inspection.Judgement{*it.Judgement}
 	}
 	err = t.addToRun(to, m, n, revision, &result)
-	if err == nil && e.Verdict == inspection.Pass && !to.run.Replaced {
-		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
+	if err == nil && e.Verdict == inspection.Pass {
+		t.cacheVeto(it.Key, to)
 	}
 	return n, err
 }

@@ -321,7 +321,7 @@ func (s *Store) readChallengeFacts(
 	run *runRow,
 	f *interlock.Facts,
 ) (reads readBatch, done func(context.Context) error) {
-	suspect, suspectDone := s.readSuspect(q, run, &f.Suspect)
+	suspect, suspectDone := s.readSuspect(q, run, run)
 	reads = readBatch{suspect, selectStop(&run.Run, true).then(func(found []storedStop) {
 		f.Stopped = interlock.Clear()
 		if why := firstOrZero(found).reason(); why != "" {
@@ -340,7 +340,9 @@ func (s *Store) readChallengeFacts(
 		rules, err := known.asOf(ctx, q, stamp)
 		run.IsChallengePart = run.IsChallengePart || err == nil && rules.challengeParts[run.Serial]
 		f.ChallengePart = interlock.RefuseIf(run.IsChallengePart)
-		return cmp.Or(err, suspectDone(ctx))
+		doubted, errSuspect := suspectDone(ctx)
+		f.Suspect = interlock.RefuseIf(doubted != nil)
+		return cmp.Or(err, errSuspect)
 	}
 }
 

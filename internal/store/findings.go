@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -94,6 +95,8 @@ type runHistory struct {
 	was    []runRow // was contains an unmodified copy of each element of runs, to detect changes.
 	// overflow is the first run that did not fit in `runs`, or nil if all of them fit.
 	overflow *trace.Run
+	// stored caches the rows that runsAt has read.
+	stored map[stationSerial][]*runRow
 }
 
 // readHistory returns the runs that can affect the verdict for a serial number:
@@ -111,7 +114,7 @@ func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearan
 	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
 	reachesFurther := func(r *runRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
 	if hidden || slices.ContainsFunc(known, reachesFurther) {
-		if err := t.unresolvedReads(h).run(t.ctx, t); err != nil {
+		if err := h.unresolvedReads(t.Dialect(), t.rules.Findings).run(t.ctx, t); err != nil {
 			return nil, err
 		}
 	}
@@ -129,16 +132,20 @@ func (t *Tx) readHistory(serial string, known []*runRow, cleared []trace.Clearan
 	return h, nil
 }
 
+// unresolvedRuns returns FROM and WHERE clauses for the runs of the serial $1 that have unresolved findings.
+func unresolvedRuns(d Dialect) string {
+	return d.Indexed("parts p", "parts_standing") +
+		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0"
+}
+
 // unresolvedReads returns the reads that add the runs with unresolved findings to h.
-func (t *Tx) unresolvedReads(h *runHistory) readBatch {
+func (h *runHistory) unresolvedReads(d Dialect, policy trace.FindingPolicy) readBatch {
 	limit := trace.MaxUnresolvedFindings
-	if t.rules.Findings.SerialsPerProduct {
+	if policy.SerialsPerProduct {
 		limit = maxUnresolvedPerProduct
 	}
-	own := t.Dialect().Indexed("parts p", "parts_standing") +
-		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0 ORDER BY p.n DESC"
 	var reads readBatch
-	for _, from := range [...]string{own, runsUnderOtherSerials(t.Dialect(), "$1")} {
+	for _, from := range [...]string{unresolvedRuns(d) + " ORDER BY p.n DESC", runsUnderOtherSerials(d, "$1")} {
 		reads = append(reads, selectRuns(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*runRow) {
 			if len(runs) > limit {
 				h.overflow = &runs[limit].Run
@@ -162,22 +169,65 @@ func (h *runHistory) add(runs ...*runRow) {
 	}
 }
 
-// applyFindings finds the unresolved findings in a part's history, and carries them over to the part's current run at
-// each station. If c modifies a run, pass that run as `changed`; otherwise pass nil.
-func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err error) {
-	policy := t.rules.Findings
-	policy.Succeeds = func(run, old *trace.Run, f trace.ViewFinding) (succeeds bool) {
-		if err == nil {
-			succeeds, err = t.succeeds(run, old, f)
-		}
-		return succeeds
-	}
-	var runs []*trace.Run
+// ofPart returns the runs in h whose findings can count against the part.
+func (h *runHistory) ofPart() (runs []*trace.Run) {
 	for _, r := range h.runs {
 		if !r.Carrier && (!r.IsChallengePart || r.Serial != h.serial) {
 			runs = append(runs, &r.Run)
 		}
 	}
+	return runs
+}
+
+// connect returns policy with the functions through which it reads from the database. They stop reading at the first
+// error, and store it in *err.
+func (h *runHistory) connect(
+	ctx context.Context,
+	q Querier,
+	policy trace.FindingPolicy,
+	err *error,
+) trace.FindingPolicy {
+	policy.Succeeds = func(run, old *trace.Run, f trace.ViewFinding) (ok bool) {
+		if *err == nil {
+			ok, *err = succeeds(ctx, q, run, old, f)
+		}
+		return ok
+	}
+	policy.RunsAt = func(run *trace.Run) (runs []*trace.Run) {
+		if *err == nil {
+			runs, *err = h.runsAt(ctx, q, stationSerialOf(run))
+		}
+		return runs
+	}
+	return policy
+}
+
+// runsAt returns the part's runs at one station. It takes a run from h if it is there, because that copy may have
+// changes that are not written yet.
+func (h *runHistory) runsAt(ctx context.Context, q Querier, at stationSerial) (runs []*trace.Run, err error) {
+	stored, known := h.stored[at]
+	if !known {
+		from := q.Dialect().Indexed("parts p", "parts_serial") + hasStationSerial + " ORDER BY p.began LIMIT $4"
+		stored, err = selectRuns(from, at.serial, at.line, at.station, maxUnresolvedPerProduct).All(ctx, q)
+		if h.stored == nil {
+			h.stored = map[stationSerial][]*runRow{}
+		}
+		h.stored[at] = stored
+	}
+	stored = slices.DeleteFunc(slices.Clone(stored), func(r *runRow) bool { return h.has(r.n) })
+	for _, r := range slices.Concat(stored, h.runs) {
+		if stationSerialOf(&r.Run) == at {
+			runs = append(runs, &r.Run)
+		}
+	}
+	return runs, err
+}
+
+// applyFindings finds the unresolved findings in a part's history, and carries them over to the part's current run at
+// each station. If c modifies a run, pass that run as `changed`; otherwise pass nil.
+func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err error) {
+	policy := h.connect(t.ctx, t, t.rules.Findings, &err)
+	runs := h.ofPart()
 	if c.repair != nil {
 		repaired := runs
 		// If the serial belongs to a reusable carrier, its other runs were of different parts, so the repair applies
@@ -203,14 +253,14 @@ func (t *Tx) applyFindings(h *runHistory, changed *runRow, c runChange) (err err
 // although it uses a different recipe or view from `old`, the run that found f.
 //
 // That is possible only if the original recipe or view no longer existed at the time of `run`.
-func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
+func succeeds(ctx context.Context, q Querier, run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 	const asOf = "WHERE kind = 'recipe' AND name = $1 AND since <= $2 ORDER BY revision DESC LIMIT 1"
-	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).First(t.ctx, t)
+	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).First(ctx, q)
 	if err != nil || revision.Number == 0 {
 		return false, err
 	}
 	if revision.Digest != inspection.RetiredDigest {
-		if dropped, err := t.hasDropped(revision, f.View, old); !dropped {
+		if dropped, err := hasDropped(ctx, q, revision, f.View, old); !dropped {
 			return false, err
 		}
 	}
@@ -220,12 +270,12 @@ func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 	// The part was re-inspected at another station, which may look for other defects. Accept that only if the new
 	// recipe names f.Recipe in its Replaces field.
 	if !run.SameStation(old) {
-		revision, err = selectRevisions(asOf, run.Recipe, int64(run.Order.Latest)).First(t.ctx, t)
+		revision, err = selectRevisions(asOf, run.Recipe, int64(run.Order.Latest)).First(ctx, q)
 		r, _ := recipe.FromRevision(revision)
 		return r != nil && r.Replaces == f.Recipe, err
 	}
 	const ordered = "WHERE line = $1 AND station = $2 AND since <= $3 ORDER BY since DESC, count DESC LIMIT 1"
-	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).First(t.ctx, t)
+	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).First(ctx, q)
 	return order.Recipe == "" || order.Recipe == run.Recipe, err
 }
 
@@ -233,7 +283,13 @@ func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 //
 // It searches up to 100 earlier revisions. Checking only old.RecipeRevision is not enough, because a camera can send a
 // view before it is added to the recipe, or after it is removed.
-func (t *Tx) hasDropped(revision inspection.ConfigRevision, view string, old *trace.Run) (bool, error) {
+func hasDropped(
+	ctx context.Context,
+	q Querier,
+	revision inspection.ConfigRevision,
+	view string,
+	old *trace.Run,
+) (bool, error) {
 	// A parse error can be ignored here, because the node's status already reports it.
 	r, _ := recipe.FromRevision(revision)
 	switch {
@@ -245,7 +301,7 @@ func (t *Tx) hasDropped(revision inspection.ConfigRevision, view string, old *tr
 		return false, nil
 	}
 	const nearest = "WHERE kind = 'recipe' AND name = $1 AND revision < $2 ORDER BY abs(revision - $3) LIMIT 100"
-	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).All(t.ctx, t)
+	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).All(ctx, q)
 	return slices.ContainsFunc(revisions, func(revision inspection.ConfigRevision) bool {
 		then, _ := recipe.FromRevision(revision)
 		return then != nil && slices.Contains(then.Views, view)

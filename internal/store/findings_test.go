@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -20,14 +21,14 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
-// factory is a test store with three stations. AOI and TWIN use the same recipe, and FINAL uses a different one.
+// factory is a test store with four stations. AOI and TWIN use the same recipe, and PASTE and FINAL each have their own.
 type factory struct {
 	t   rapid.TB
 	s   *store.Store
 	seq uint64
 }
 
-var factoryRecipes = map[string]string{"AOI": "board", "TWIN": "board", "FINAL": "final"}
+var factoryRecipes = map[string]string{"PASTE": "paste", "AOI": "board", "TWIN": "board", "FINAL": "final"}
 
 type entryOption func(*inspection.Entry)
 
@@ -166,18 +167,123 @@ func (f *factory) countSerialsPerProduct() {
 	f.s.SetPartRules(store.PartRules{Findings: trace.FindingPolicy{SerialsPerProduct: true}})
 }
 
+func (f *factory) makeIndependent(stations ...string) {
+	f.s.SetPartRules(store.PartRules{Findings: trace.FindingPolicy{Independent: stations}})
+}
+
 var findingScenarios = map[string]func(f *factory){
-	"a defect counts where its recipe judges, and a rejection everywhere": func(f *factory) {
-		failed := f.inspect("AOI", "A", bad)
+	"a defect counts at every station until a run verifies its repair": func(f *factory) {
+		f.inspect("AOI", "A", bad)
 		f.vetoed(f.inspect("TWIN", "A", good), inspection.ReasonFinding)
-		f.vetoed(f.inspect("FINAL", "A", good), "")
-		f.passesAt("A", "FINAL")
-		f.must(f.decide(failed, inspection.RealDefect, 1))
+		f.vetoed(f.inspect("FINAL", "A", good), inspection.ReasonFinding)
+		f.passesAt("A", "")
 		f.repair("A", "")
 		f.vetoed(f.inspect("FINAL", "A", good), inspection.ReasonFinding)
 		f.passesAt("A", "")
 		f.vetoed(f.inspect("TWIN", "A", good), "")
 		f.passesAt("A", "TWIN FINAL")
+	},
+	"an undecided REVIEW counts at every station until it is a false call": func(f *factory) {
+		f.inspect("PASTE", "A", good)
+		called := f.inspect("AOI", "A", inspection.Review)
+		f.vetoed(f.inspect("FINAL", "A", good), inspection.ReasonFinding)
+		f.passesAt("A", "")
+		f.must(f.decide(called, inspection.JudgedGood, 0))
+		f.passesAt("A", "PASTE AOI FINAL")
+	},
+	"a repaired part returns through the stations that it had passed": func(f *factory) {
+		f.inspect("PASTE", "A", good)
+		f.inspect("AOI", "A", bad)
+		f.vetoed(f.inspect("PASTE", "A", good), inspection.ReasonFinding)
+		f.inspect("FINAL", "A", good)
+		for range 2 {
+			f.passesAt("A", "")
+			f.repair("A", "")
+			f.passesAt("A", "PASTE")
+			f.vetoed(f.inspect("PASTE", "A", good), "")
+			f.passesAt("A", "PASTE")
+			f.inspect("AOI", "A", bad)
+		}
+		f.repair("A", "")
+		f.vetoed(f.inspect("AOI", "A", good), "")
+		f.passesAt("A", "PASTE AOI FINAL")
+	},
+	"a station that could not judge the part is no way back": func(f *factory) {
+		f.inspect("PASTE", "A", notJudged)
+		f.inspect("AOI", "A", bad)
+		f.repair("A", "")
+		f.vetoed(f.inspect("PASTE", "A", good), inspection.ReasonFinding)
+		f.passesAt("A", "")
+	},
+	"a late rejection opens no later station": func(f *factory) {
+		f.inspect("PASTE", "A", good)
+		missed := f.inspect("AOI", "A", good)
+		f.inspect("FINAL", "A", good)
+		f.must(f.decide(missed, inspection.JudgedBad, 0))
+		f.repair("A", "")
+		f.passesAt("A", "PASTE")
+	},
+	"a repair opens no way back for a hold, or for a later defect of the same run": func(f *factory) {
+		f.inspect("PASTE", "HELD", good)
+		f.must(f.decide(f.inspect("AOI", "HELD", bad), inspection.Inconclusive, 0))
+		f.repair("HELD", "")
+		f.passesAt("HELD", "")
+
+		f.inspect("PASTE", "LATE", good)
+		rejected := f.inspect("AOI", "LATE", bad, asView("x", "top"))
+		late := f.take("AOI", "LATE", bad, asView("x", "top"))
+		f.must(f.decide(rejected, inspection.JudgedBad, 0))
+		f.repair("LATE", "")
+		f.passesAt("LATE", "PASTE")
+		f.must(f.s.Commit(background, late))
+		f.passesAt("LATE", "")
+	},
+	"a view of the same name at another station verifies no repair": func(f *factory) {
+		f.inspect("AOI", "A", bad, asView("x", "bottom"))
+		f.repair("A", "")
+		f.vetoed(f.inspect("FINAL", "A", good, asView("y", "top")), inspection.ReasonFinding)
+	},
+	"an independent station minds only its own findings, and holds": func(f *factory) {
+		f.makeIndependent("L1/FINAL")
+		failed := f.inspect("AOI", "A", bad)
+		f.vetoed(f.inspect("FINAL", "A", good), "")
+		f.must(f.decide(failed, inspection.JudgedBad, 0))
+		f.passesAt("A", "FINAL")
+		f.must(f.decide(failed, inspection.Inconclusive, 0))
+		f.passesAt("A", "")
+
+		f.inspect("PASTE", "B", good)
+		f.inspect("FINAL", "B", bad)
+		f.vetoed(f.inspect("FINAL", "B", good), inspection.ReasonFinding)
+		f.passesAt("B", "")
+	},
+	"runs that were written under another rule get the present one": func(f *factory) {
+		f.makeIndependent("L1/FINAL")
+		f.inspect("AOI", "A", bad, showing("B"))
+		f.inspect("FINAL", "B", good)
+		passed := f.inspect("FINAL", "A", good)
+		f.vetoed(passed, "")
+		f.makeIndependent()
+		f.vetoed(passed, inspection.ReasonFinding)
+		f.passesAt("A", "")
+		f.passesAt("B", "")
+		f.inspect("FINAL", "A", good)
+		f.makeIndependent("L1/FINAL")
+		f.passesAt("A", "FINAL")
+		f.makeIndependent()
+		f.repair("B", "FINAL")
+		f.inspect("AOI", "B", good)
+		f.passesAt("B", "AOI FINAL")
+	},
+	"with serials for each product, another product hides no stored finding": func(f *factory) {
+		f.s.SetPartRules(store.PartRules{
+			Findings: trace.FindingPolicy{SerialsPerProduct: true, Independent: []string{"L1/FINAL"}},
+		})
+		f.inspect("AOI", "1", bad, withGTIN("pump"))
+		f.inspect("AOI", "1", good, withGTIN("valve"))
+		f.inspect("FINAL", "1", good, withGTIN("pump"))
+		f.countSerialsPerProduct()
+		f.passesAt("1", "AOI")
 	},
 	"a repair at one station is none at another": func(f *factory) {
 		f.must(f.decide(f.inspect("AOI", "A", bad), inspection.JudgedBad, 0))
@@ -281,7 +387,7 @@ var findingScenarios = map[string]func(f *factory){
 		_, err = f.s.AddRevisions(background, storetest.RecipeChange(1, inspection.RetiredDigest))
 		f.must(err)
 		f.inspect("FINAL", "A", good)
-		f.passesAt("A", "FINAL")
+		f.passesAt("A", "")
 		f.inspect("AOI", "A", good, withRecipe("next"))
 		f.passesAt("A", "AOI FINAL")
 		f.inspect("AOI", "UNREPAIRED", good, withRecipe("next"))
@@ -404,25 +510,33 @@ func TestFindingsAgreeWithAnOracle(t *testing.T) {
 type findingOracle struct {
 	// lastGood records, for each station, whether the part's latest run there was good.
 	lastGood map[string]bool
+	// passed contains the stations at which any run of the part was good.
+	passed   map[string]bool
 	findings []*oracleFinding
 }
 
+func newFindingOracle() *findingOracle {
+	return &findingOracle{lastGood: map[string]bool{}, passed: map[string]bool{}}
+}
+
 type oracleFinding struct {
-	recipe                      string
-	rejected, repaired, cleared bool
+	station           string
+	passedBefore      map[string]bool
+	repaired, cleared bool
 }
 
 func (f *oracleFinding) stops(station string) bool {
-	return !f.cleared && (f.rejected || f.recipe == factoryRecipes[station])
+	returns := f.repaired && f.passedBefore[station] && station != f.station
+	return !f.cleared && !returns
 }
 
-// repair models a repair of the part. It covers every defect for which the part is refused at a station that it has
-// visited.
+func (o *findingOracle) addFinding(station string) {
+	o.findings = append(o.findings, &oracleFinding{station: station, passedBefore: maps.Clone(o.passed)})
+}
+
 func (o *findingOracle) repair() {
-	for station := range o.lastGood {
-		for _, f := range o.findings {
-			f.repaired = f.repaired || f.stops(station)
-		}
+	for _, f := range o.findings {
+		f.repaired = true
 	}
 }
 
@@ -441,11 +555,11 @@ func (o *findingOracle) passesAt() (stations string) {
 // playFindings randomly inspects and repairs two parts, and compares the store's answers with a findingOracle.
 // Sometimes one part is inspected under the other part's serial.
 func playFindings(t *rapid.T, f *factory, serials []string) {
-	oracles := []*findingOracle{{lastGood: map[string]bool{}}, {lastGood: map[string]bool{}}}
+	oracles := []*findingOracle{newFindingOracle(), newFindingOracle()}
 	for range 10 {
 		i := rapid.IntRange(0, 1).Draw(t, "part")
 		o := oracles[i]
-		station := rapid.SampledFrom([]string{"AOI", "TWIN", "FINAL"}).Draw(t, "station")
+		station := rapid.SampledFrom([]string{"AOI", "TWIN", "FINAL", "PASTE"}).Draw(t, "station")
 		switch step := rapid.SampledFrom([]string{"good", "repair", "bad", "rejected", "good"}).Draw(t, "step"); step {
 		case "repair":
 			if len(o.lastGood) > 0 {
@@ -455,21 +569,22 @@ func playFindings(t *rapid.T, f *factory, serials []string) {
 		case "good":
 			f.inspect(station, serials[i], good)
 			o.lastGood[station] = true
+			o.passed[station] = true
 			for _, known := range o.findings {
-				known.cleared = known.cleared || known.repaired && known.recipe == factoryRecipes[station]
+				known.cleared = known.cleared ||
+					known.repaired && factoryRecipes[known.station] == factoryRecipes[station]
 			}
 		default:
-			found := oracleFinding{recipe: factoryRecipes[station], rejected: step == "rejected"}
 			var options []entryOption
 			if rapid.Bool().Draw(t, "it shows the other part") {
 				options = append(options, showing(serials[1-i]))
-				oracles[1-i].findings = append(oracles[1-i].findings, new(found))
+				oracles[1-i].addFinding(station)
 			}
-			if key := f.inspect(station, serials[i], bad, options...); found.rejected {
+			if key := f.inspect(station, serials[i], bad, options...); step == "rejected" {
 				f.must(f.decide(key, inspection.RealDefect, 1))
 			}
 			o.lastGood[station] = false
-			o.findings = append(o.findings, &found)
+			o.addFinding(station)
 		}
 		for i, o := range oracles {
 			f.passesAt(serials[i], o.passesAt())

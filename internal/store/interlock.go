@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/interlock"
@@ -26,16 +27,8 @@ func (s *Store) InterlockFacts(ctx context.Context, about interlock.Question) (i
 	defer cancel()
 	var facts interlock.Facts
 	err := s.nodePool.Snapshot(limited, func(q Querier) (err error) {
-		shared, ok := pipelineOf(q)
-		if !ok {
-			facts, err = s.readFacts(limited, q, about)
-			return err
-		}
-		applyRules := s.w.rules.prefetch(shared)
-		if facts, err = s.readFacts(limited, q, about); err != nil {
-			return err
-		}
-		return applyRules(limited)
+		facts, err = s.readFacts(limited, q, about)
+		return err
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names",
@@ -117,7 +110,14 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 			reads,
 			nodes.reads(s.w.monotonic, "WHERE line = $1 AND station = $2", about.Line, about.Station)...)
 	}
+	applyRules := func(context.Context) error { return nil }
+	if shared, ok := pipelineOf(q); ok {
+		applyRules = s.w.rules.prefetch(shared)
+	}
 	if err := reads.run(ctx, q); err != nil {
+		return f, err
+	}
+	if err := applyRules(ctx); err != nil {
 		return f, err
 	}
 	f.Setup = interlock.RefuseIf(setup)
@@ -157,7 +157,8 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
 	}
 	checks, finishChecks := s.readChallengeFacts(q, run, &f)
-	err := append(reads, checks...).run(ctx, q)
+	elsewhere, finishElsewhere := s.readOtherStations(q, run, &f)
+	err := slices.Concat(reads, checks, elsewhere).run(ctx, q)
 	if err != nil {
 		return f, err
 	}
@@ -168,7 +169,9 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	if f.Contained, err = s.containmentFact(ctx, q, run, candidates); err != nil {
 		return f, err
 	}
-	err = finishChecks(ctx)
+	if err = finishChecks(ctx); err == nil {
+		err = finishElsewhere(ctx)
+	}
 	f.Run = new(run.toRun())
 	return f, err
 }

@@ -134,6 +134,18 @@ func TestListsScanAnIndex(t *testing.T) {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
 	}
+	others := otherStationsQuery(s.dialect(), &runRow{}, trace.FindingPolicy{SerialsPerProduct: true})
+	plan := explain(t, s, others.Statement)
+	for _, search := range []string{
+		"parts_current (serial=? AND superseded_by=?)",
+		"suspect_ranges_until (line=? AND station=?)",
+		"SEARCH other_serials",
+		"parts_standing (serial=?)",
+	} {
+		if !strings.Contains(plan, search) {
+			t.Errorf("the other stations of a part: got plan\n%swant %s", plan, search)
+		}
+	}
 	for name, terms := range map[string]string{
 		"pending": "image_state = 'pending' ORDER BY n LIMIT 5",
 		"room":    "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",

@@ -132,7 +132,8 @@ func (t *Tx) prefetchHistory(run *runRow) {
 	if len(run.Inherited) == 0 {
 		return
 	}
-	for _, read := range t.unresolvedReads(&runHistory{serial: run.Serial}) {
+	h := &runHistory{serial: run.Serial}
+	for _, read := range h.unresolvedReads(t.Dialect(), t.rules.Findings) {
 		t.prefetch(runScope(run.Serial), read.Statement)
 	}
 }

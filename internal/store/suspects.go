@@ -9,7 +9,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
-	"github.com/assay-vision/assay/internal/interlock"
 )
 
 func selectSuspects(where string, args ...any) Query[trace.SuspectRange] {
@@ -108,16 +107,21 @@ func (t *Tx) narrowSuspects(c *challengeRow, m trace.ChallengeTransition) error 
 	return err
 }
 
-// readSuspect checks whether `run` was inspected while its station may have been faulty. The caller must execute the
-// returned query and then call done, which stores the answer in *fact. Starting a containment does not clear the
-// suspicion until `run` itself has been put on hold.
+// mayDoubt returns an SQL condition on the suspect range r. It holds if the range includes a run with the given capture
+// times, or if the range is open and may include an earlier run of the same part. The arguments are SQL expressions.
+func mayDoubt(line, station, start, latest string) string {
+	return "r.line = " + line + " AND r.station = " + station + " AND r.freed = 0 AND (r.containment = '' OR r.until > " +
+		start + ") AND r.since <= " + latest
+}
+
+// readSuspect checks whether the station of `run` inspected the part of `asked` while it may have been faulty. The two
+// runs differ if the interlock is asked at another station. The caller must execute the returned query and then call
+// done, which returns the suspect run or nil. Starting a containment does not clear the suspicion until `run` itself
+// has been put on hold.
 func (s *Store) readSuspect(
 	q Querier,
-	run *runRow,
-	fact *interlock.Fact,
-) (_ batchedRead, done func(context.Context) error) {
-	const openOrIncluding = `suspect_ranges
-		WHERE line = $1 AND station = $2 AND (until > $3 OR containment = '') AND since <= $4 AND freed = 0`
+	run, asked *runRow,
+) (_ batchedRead, done func(context.Context) (*runRow, error)) {
 	type suspects struct {
 		containment string
 		until       inspection.Instant
@@ -125,52 +129,54 @@ func (s *Store) readSuspect(
 	var found []suspects
 	ranges := SelectRows(func(r *suspects) []Column {
 		return []Column{{"containment", &r.containment}, {"until", &r.until}}
-	}, openOrIncluding, run.Line, run.Station, int64(run.Order.Start), int64(run.Order.Latest))
-	return ranges.allInto(&found), func(ctx context.Context) (err error) {
-		suspect := false
-		isEarlier := func(r suspects) bool { return r.until <= run.Order.Start }
-		if slices.ContainsFunc(found, isEarlier) {
-			if suspect, err = s.hasSuspectRun(ctx, q, run); err != nil {
-				return err
+	}, "suspect_ranges r WHERE "+mayDoubt("$1", "$2", "$3", "$4"),
+		run.Line, run.Station, int64(run.Order.Start), int64(run.Order.Latest))
+	return ranges.allInto(&found), func(ctx context.Context) (*runRow, error) {
+		samePart := s.w.rules.Load().Findings.SamePart(&asked.Run, &run.Run)
+		for _, r := range found {
+			if r.until <= run.Order.Start || !samePart {
+				continue
 			}
-		}
-		for _, r := range slices.DeleteFunc(found, isEarlier) {
 			frames, args := run.framesClause(q.Dialect())
 			args = append(args, r.containment)
 			items := fmt.Sprintf(`SELECT coalesce((SELECT i.state FROM containment_items i
 				WHERE i.containment = $%d AND i.result = r.n), '') FROM %s`, len(args), frames)
 			states, err := SelectValues[string](items, args...).All(ctx, q)
-			if err != nil {
-				return err
+			if err != nil || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed) {
+				return run, err
 			}
-			suspect = suspect || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed)
 		}
-		*fact = interlock.RefuseIf(suspect)
-		return nil
+		if !slices.ContainsFunc(found, func(r suspects) bool { return r.containment == "" }) {
+			return nil, nil
+		}
+		return s.suspectRun(ctx, q, stationSerialOf(&run.Run), asked)
 	}
 }
 
-// hasSuspectRun reports whether any run of the part at this station falls in an unresolved suspect range, a period in
-// which the station may have been faulty. It checks all runs, because inspecting a suspect part again does not clear
-// it.
-func (s *Store) hasSuspectRun(ctx context.Context, q Querier, run *runRow) (bool, error) {
-	if run.Serial == "" || run.Carrier || run.IsChallengePart {
-		return false, nil
+// suspectRun returns a run of the part of `asked`, at the given station, that falls in an open suspect range. It returns
+// nil if there is none. It checks all runs, because inspecting a suspect part again does not clear it.
+func (s *Store) suspectRun(ctx context.Context, q Querier, at stationSerial, asked *runRow) (*runRow, error) {
+	if !asked.IdentifiesPart() {
+		return nil, nil
 	}
 	d := q.Dialect()
 	inRange := `(SELECT count(*) FROM suspect_ranges r WHERE r.line = p.line AND r.station = p.station
 		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.JSONInteger("p.run_order", "start") +
 		" AND r.since <= " + d.JSONInteger("p.run_order", "latest") + ") > 0"
 	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
-	runs, err := selectRuns(from, run.Serial, run.Line, run.Station, maxUnresolvedPerProduct).All(ctx, q)
-	samePart := s.w.rules.Load().Findings.SamePart
-	return slices.ContainsFunc(runs, func(r *runRow) bool { return samePart(&run.Run, &r.Run) }), err
+	runs, err := selectRuns(from, at.serial, at.line, at.station, maxUnresolvedPerProduct).All(ctx, q)
+	for _, r := range runs {
+		if s.w.rules.Load().Findings.SamePart(&asked.Run, &r.Run) {
+			return r, err
+		}
+	}
+	return nil, err
 }
 
-// hasOpenSuspects reports whether key's station has an unresolved SuspectRange. It uses the cache, and does no I/O.
-func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
-	return slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
-		return r.Line == key.Line && r.Station == key.Station
+// hasOpenSuspects reports whether a station has an open SuspectRange.
+func (v *challengeView) hasOpenSuspects(line, station string) bool {
+	return slices.ContainsFunc(v.suspects, func(r trace.SuspectRange) bool {
+		return r.Line == line && r.Station == station
 	})
 }
 

@@ -9,7 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/quality/containment"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -54,6 +56,7 @@ func (c *challengedStation) contain(id string, scope inspection.ContainmentScope
 var suspectTests = map[string]func(*challengedStation){
 	"OnlyAFreeLetsThemPass":     onlyAFreeLetsSuspectsPass,
 	"AHoldTakesOverWithoutAGap": aHoldTakesOverWithoutAGap,
+	"EveryStationRefusesThem":   everyStationRefusesSuspects,
 }
 
 func TestSuspects(t *testing.T) {
@@ -171,6 +174,75 @@ func aHoldTakesOverWithoutAGap(c *challengedStation) {
 	noError(t, containments(c.s).UndoContainment(t.Context(), "all", containment.Step{By: "ana", Reason: "a mistake"}))
 	c.wantSuspects(1)
 	c.wantRefusal("part", interlock.RefusalSuspect)
+}
+
+func everyStationRefusesSuspects(c *challengedStation) {
+	t := c.t
+	atLast := func(e *inspection.Entry) {
+		e.Key.Station = "last"
+		e.Frame.Key = e.Key
+		e.Frame.Recipe = "label"
+		e.Judgement.Recipe = inspection.RecipeRef{Name: "label"}
+	}
+	wantAtLast := func(serial string, want interlock.Refusal) interlock.Decision {
+		t.Helper()
+		got, err := interlocktest.Ask(t.Context(), c.interlock, "L1", "last", serial)
+		if err != nil || got.Refusal() != want {
+			t.Errorf("%s: got %q (%s), %v; want the refusal %q", serial, got.Refusal(), got.Why(), err, want)
+		}
+		return got
+	}
+	inspectAtLast := func(serial string, want inspection.Reason) {
+		t.Helper()
+		r := c.inspect(serial, inspection.Pass, atLast)
+		if veto, err := c.s.Veto(t.Context(), r.Frame.Key, true); err != nil || veto.Reason != want {
+			t.Errorf("%s: got the veto %+v (%v), want %q", serial, veto, err, want)
+		}
+	}
+	c.inspect("proven", inspection.Pass)
+	c.passChallenge()
+	for _, serial := range []string{"left", "waiting", "again"} {
+		c.inspect(serial, inspection.Pass)
+	}
+	inspectAtLast("left", "")
+	c.inspect("BAD", inspection.Pass)
+	c.passChallenge()
+	noError(t, c.s.RefreshChallenges(t.Context()))
+	c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
+	c.inspect("new", inspection.Pass)
+
+	for _, serial := range []string{"waiting", "again"} {
+		inspectAtLast(serial, inspection.ReasonSuspect)
+		wantAtLast(serial, interlock.RefusalSuspect)
+	}
+	for _, serial := range []string{"proven", "new", "only here"} {
+		inspectAtLast(serial, "")
+		wantAtLast(serial, "")
+	}
+	if got := wantAtLast("left", interlock.RefusalSuspect).Problem().Params; got["origin_station"] != "L1/S1" ||
+		got["origin_recipe"] != "board" {
+		t.Errorf("got the parameters %v, want the station and the recipe of the failed challenge", got)
+	}
+	for _, policy := range []trace.FindingPolicy{{Independent: []string{"L1/last"}}, {SerialsPerProduct: true}} {
+		c.interlock.SetPartRules(store.PartRules{Findings: policy})
+		wantAtLast("left", "")
+		c.wantRefusal("left", interlock.RefusalSuspect)
+	}
+	c.interlock.SetPartRules(store.PartRules{})
+
+	r := c.wantSuspects(1)[0]
+	c.contain("all", inspection.ContainmentScope{Line: r.Line, Station: r.Station, From: r.From, To: r.To})
+	wantAtLast("left", interlock.RefusalSuspect)
+	_, err := containments(c.s).WorkOnContainment(t.Context(), "all")
+	noError(t, err)
+	wantAtLast("left", interlock.RefusalVerdict)
+	noError(t, containments(c.s).UndoContainment(t.Context(), "all", containment.Step{By: "ana", Reason: "a mistake"}))
+	_, err = containments(c.s).WorkOnContainment(t.Context(), "all")
+	noError(t, err)
+	wantAtLast("left", interlock.RefusalSuspect)
+	c.free(r)
+	wantAtLast("left", "")
+	wantAtLast("again", "")
 }
 
 func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {

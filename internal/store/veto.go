@@ -5,10 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/interlock"
 )
+
+// cacheVeto saves the veto for a passed frame that has just been added to to.run. It saves nothing if the part has been
+// at a station with suspect parts, because only a query can tell whether this part is one of them.
+func (t *Tx) cacheVeto(key inspection.FrameKey, to placement) {
+	view := t.w.challenges.Load()
+	mayBeSuspect := func(r *runRow) bool { return view.hasOpenSuspects(r.Line, r.Station) }
+	if !to.run.Replaced && !slices.ContainsFunc(to.others.elsewhere, mayBeSuspect) {
+		t.w.vetoes.put(key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
+	}
+}
 
 // Veto returns the reason, if any, why a recorded frame must not be answered with PASS. An example is an earlier defect
 // on the same part. A frame that belongs to no part is never vetoed.
@@ -17,7 +28,7 @@ import (
 // containment is open, or while the station has suspect parts after a failed challenge.
 func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error) {
 	containing := s.HasOpenContainment()
-	suspecting := s.hasOpenSuspects(key)
+	suspecting := s.w.challenges.Load().hasOpenSuspects(key.Line, key.Station)
 	if v, ok := s.w.vetoes.take(key); ok && committed && !containing && !suspecting {
 		return v, nil
 	}
@@ -38,18 +49,25 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 			}
 		}
 		if suspecting && !suspect && err == nil {
-			suspect, err = s.hasSuspectRun(ctx, q, run)
+			var doubted *runRow
+			doubted, err = s.suspectRun(ctx, q, stationSerialOf(&run.Run), run)
+			suspect = doubted != nil
 		}
 		facts.Run = &run.Run
 		facts.Suspect = interlock.RefuseIf(suspect)
-		if !containing || err != nil {
+		if err != nil {
 			return err
 		}
-		candidates, err := containmentCandidates(q.Dialect(), run).All(ctx, q)
-		if err == nil {
-			facts.Contained, err = s.containmentFact(ctx, q, run, candidates)
+		reads, finishElsewhere := s.readOtherStations(q, run, &facts)
+		var candidates []frameOfRun
+		if containing {
+			reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
 		}
-		return err
+		if err := reads.run(ctx, q); err != nil {
+			return err
+		}
+		facts.Contained, err = s.containmentFact(ctx, q, run, candidates)
+		return cmp.Or(err, finishElsewhere(ctx))
 	})
 	// Even if the read failed partway, the facts that it gathered may be enough to veto a PASS.
 	v := interlock.CameraVeto(facts)

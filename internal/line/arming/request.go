@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"reflect"
 	"slices"
 	"time"
 
@@ -183,7 +184,11 @@ func (s *Station) decidedState(
 	if !answer.Allowed() {
 		state.Why = cmp.Or(p.fault, answer.Why())
 		if p.fault == "" {
-			state.Refusal = answer.Problem().Code
+			state.Refusal = new(answer.Problem())
+			// States are compared with ==, so an unchanged refusal must keep its address.
+			if reflect.DeepEqual(state.Refusal, last.Refusal) {
+				state.Refusal = last.Refusal
+			}
 		}
 		if state.Verdict == inspection.Pass {
 			state.Verdict = inspection.Undetermined

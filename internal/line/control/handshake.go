@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -76,8 +75,10 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 			Fault:      e.Fault,
 			Setup:      e.Setup,
 			Findings:   proto.FromPartSummary(e.ArmState),
-			Refusal:    proto.FromProblem(interlock.ProblemOf(e.Refusal, e.Run)),
 			Threshold:  e.Summary.Threshold,
+		}
+		if e.Refusal != nil {
+			request.Refusal = proto.FromProblem(*e.Refusal)
 		}
 		if worst := e.Summary.Worst; worst != nil {
 			request.Defect = proto.FromDefect(*worst)

@@ -49,19 +49,20 @@ func latest(t *testing.T, s Store, station, serial string) trace.Run {
 	return run
 }
 
-// partsOfStations checks that passing a second station does not clear a FAIL at the first.
+// partsOfStations checks that passing a second station does not clear a FAIL at the first, and that the FAIL counts at
+// both.
 func partsOfStations(t *testing.T, s Store) {
 	commit(t, s, inPart(shot{station: "S1", serial: "A", run: "r1", verdict: inspection.Fail}))
 	next := inPart(shot{station: "S2", serial: "A", run: "r2", second: 60, verdict: inspection.Pass})
 	next.Frame.Recipe = "final"
 	next.Judgement.Recipe.Name = "final"
 	commit(t, s, next)
-	for station, want := range map[string]inspection.Verdict{"S1": inspection.Fail, "S2": inspection.Pass} {
+	for station, own := range map[string]inspection.Verdict{"S1": inspection.Fail, "S2": inspection.Pass} {
 		run := latest(t, s, station, "A")
 		d, _ := interlocktest.Ask(t.Context(), s, "L1", station, "A")
-		yes := d.Allowed()
-		if run.Verdict != want || yes != (want == inspection.Pass) {
-			t.Errorf("%s: got %s and yes: %v, want %s", station, run.Verdict, yes, want)
+		if run.Verdict != inspection.Fail || run.OwnVerdict() != own || d.Allowed() {
+			t.Errorf("%s: got %s, its own %s and yes: %v; want FAIL and its own %s",
+				station, run.Verdict, run.OwnVerdict(), d.Allowed(), own)
 		}
 	}
 	if _, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {

@@ -139,7 +139,7 @@ func checkDefectsStand(rt *rapid.T, runs []trace.Run) {
 		want := run.OwnVerdict()
 		for _, other := range runs {
 			for _, v := range other.Views {
-				// Defects from other stations count too, because all stations use the same recipe.
+				// Defects from other stations count too.
 				if other.Serial == run.Serial {
 					want = inspection.Strictest(want, v.Verdict())
 				}

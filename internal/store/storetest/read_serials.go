@@ -107,11 +107,17 @@ func readSerials(t *testing.T, s Store) {
 		c := readSerialCases[name]
 		for _, how := range []string{"apart", "together"} {
 			station := strings.ReplaceAll(name+" "+how, " ", "-")
+			// Give each case its own serials, so that it does not inherit another case's defects.
+			own := func(serial string) string {
+				if serial == "" {
+					return ""
+				}
+				return station + serial
+			}
 			var entries []inspection.Entry
 			for _, sh := range c.shots {
-				e := inPart(shot{station, sh.serial, c.run, sh.view, sh.second, sh.verdict, c.views})
+				e := inPart(shot{station, own(sh.serial), c.run, sh.view, sh.second, sh.verdict, c.views})
 				e.SerialRead = sh.serial != ""
-				// Give each case its own recipe, so that it does not inherit another case's defects.
 				e.Frame.Recipe = station + sh.recipe
 				e.Judgement.Recipe.Name = e.Frame.Recipe
 				if entries = append(entries, e); how == "apart" {
@@ -121,7 +127,8 @@ func readSerials(t *testing.T, s Store) {
 			// Commit all entries in one batch. If they were already committed one by one above, this repeats them as
 			// shipping a journal would.
 			commit(t, s, entries...)
-			if got := passing(t, s, station, "A", "B", "C", "D"); !slices.Equal(got, c.pass) {
+			got := passing(t, s, station, own("A"), own("B"), own("C"), own("D"))
+			if !slices.EqualFunc(got, c.pass, func(serial, want string) bool { return serial == own(want) }) {
 				t.Errorf("%s: %q may pass, want %q", station, got, c.pass)
 			}
 		}

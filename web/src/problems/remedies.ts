@@ -29,7 +29,8 @@ const places: Record<Place, (p: Params) => string | undefined> = {
   addons: () => '#system/addons',
   backup: () => '#system/backup',
   station: (p) =>
-    p.station && `#stations/${p.station.split('/').map(encodeURIComponent).join('/')}`,
+    p.station &&
+    `#stations/${(p.origin_station ?? p.station).split('/').map(encodeURIComponent).join('/')}`,
 }
 
 /** A code is absent if its remedy is not on the page, such as a cable to check. */

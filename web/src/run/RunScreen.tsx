@@ -147,7 +147,7 @@ export function RunScreen(place: Place) {
     const isAboutFrame = ['VERDICT', 'NOT_JUDGED'].includes(part.problem?.code ?? '')
     if (isAboutFrame && showsWhy) return explain(frame)
     return part.refusal
-      ? describeProblem({ ...part.refusal, text: part.detail }, language)
+      ? describeProblem({ ...part.refusal, text: part.detail }, language).replaceAll('`', '')
       : formatProblem(part.problem, t)
   }
   const reason = explainAnswer()

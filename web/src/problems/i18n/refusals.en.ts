@@ -1,6 +1,13 @@
 // Why the interlock refuses a part.
 import type { Params, Sentences } from './sentences.ts'
 
+/** A sentence, which goes on to say where its reason arose if that was at another station. */
+const withOrigin = (sentence: string) => (p: Params) =>
+  'origin_station' in p
+    ? `${sentence} This concerns the station ${p.origin_station}, and its product ${p.origin_recipe}. ` +
+      'If that was another part with the same serial, ask an admin to set `parts.serials_per_product`.'
+    : sentence
+
 export const refusals = {
   PART_IN_SETUP: 'The station is in setup mode. Let it go live, and inspect the part again.',
   PART_NOT_INSPECTED:
@@ -8,7 +15,9 @@ export const refusals = {
   PART_IS_CHALLENGE: 'This is a challenge part. Take it off the line.',
   PART_STATION_STOPPED:
     'A challenge has stopped the station, or had stopped it. Inspect the part again after a good challenge.',
-  PART_SUSPECT: 'The station failed its next challenge. An engineer must hold or free the part.',
+  PART_SUSPECT: withOrigin(
+    'A station failed its next challenge after it had inspected the part. An engineer must hold or free the part.',
+  ),
   PART_BEFORE_RESTORE:
     'A backup was restored since, so a later result may be lost. Inspect the part again.',
   PART_SERIAL_REPEATED: (p: Params) =>
@@ -21,11 +30,16 @@ export const refusals = {
   PART_TOO_OLD: 'The inspection is older than the line allows. Inspect the part again.',
   PART_WRONG_RECIPE:
     'The part was inspected as another product. Select the right product, and inspect the part again.',
-  PART_DEFECTIVE:
+  PART_DEFECTIVE: withOrigin(
     'A defect stands against the part. Review the defect, or record a repair and inspect the part again.',
-  PART_HELD: 'The part is on hold until somebody decides it.',
-  PART_JUDGED_BAD: 'An operator judged the part bad. Record its repair, and inspect it again.',
-  PART_REPAIRED: 'The repair is recorded. Inspect the part again, as the same product.',
+  ),
+  PART_HELD: withOrigin('The part is on hold until somebody decides it.'),
+  PART_JUDGED_BAD: withOrigin(
+    'An operator judged the part bad. Record its repair, and inspect it again.',
+  ),
+  PART_REPAIRED: withOrigin(
+    'The repair is recorded. Inspect the part again where the defect was found, as the same product.',
+  ),
   PART_FAILED_IN_SETUP:
     'The part showed a defect in setup mode, after its last run. Inspect it again.',
   PART_NOT_JUDGED:
