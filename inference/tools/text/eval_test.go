@@ -113,6 +113,39 @@ func changed(line, set string) (all []string) {
 
 const digits, noKeys = "0123456789", "verify_signs: false"
 
+// defaults states only a key's default value, so that the expected line decides whether signs are verified.
+const defaults = "pass_at: 0.9"
+
+// Each wrong print lacks the sign or the point of its expected line.
+func TestPrintOfSignedNumbers(t *testing.T) {
+	testenv.Need(t, load(lot))
+	for _, keys := range []string{noKeys, defaults} {
+		var lines, stopped, escapes int
+		for _, format := range []string{"DOSE %d.5 MG", "NET 0,%d L", "KEEP -%d C", "SPH +%d.25"} {
+			for number := 1; number < 40; number += 4 {
+				right := fmt.Sprintf(format, number)
+				wrong := strings.NewReplacer(".", "", ",", "", "-", "", "+", "").Replace(right)
+				passes := func(shown string) bool {
+					f := tooltest.Frame{Pixels: tooltest.Render(width, height, label(t, shown))}
+					got := f.Judge(t, wholeLabel, tool(fmt.Sprintf("%s, expect: %q", keys, right)))
+					return got.Verdict == inspection.Pass
+				}
+				lines++
+				if !passes(right) {
+					stopped++
+				}
+				if passes(wrong) {
+					escapes++
+				}
+			}
+		}
+		t.Logf("%s: %d of %d good prints are stopped, and %d of %[3]d wrong ones pass", keys, stopped, lines, escapes)
+		if keys == defaults && escapes > 0 {
+			t.Error("MISSED: no wrong print may pass by default")
+		}
+	}
+}
+
 func TestPrintOnCans(t *testing.T) {
 	testenv.Need(t, load(lot))
 	files, _ := filepath.Glob(filepath.Join(testenv.DataDir(t), "photos/cans/*.bmp"))
@@ -153,6 +186,7 @@ func TestPrintOnBottlesAndPacks(t *testing.T) {
 		least   int
 	}{
 		{noKeys, 0, 62},
+		{defaults, 0, 62},
 		{"verify_signs: true", 0, 62},
 		{"join_dots: true", 0, 62},
 		{search, 0, 62},

@@ -2,6 +2,7 @@ package text
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -69,6 +70,37 @@ func findDates(text string) []bool {
 		}
 		from += match[3]
 	}
+}
+
+// signBeforeDigit matches a sign or a decimal point, and ends with the digit that follows. A mark directly after a Latin
+// letter, as in LOT-47 or NO.5, is punctuation, and so is the hyphen in 5-10. But TEMP-18 C has a sign, as its unit shows.
+var signBeforeDigit = regexp.MustCompile(`(?:[+±] ?|(?:^|[^\p{Latin}])\.|(?:^|[^\p{Latin}\d])- ?)\d`)
+
+var (
+	plusAfterDigit = regexp.MustCompile(`\d\+`)
+	wordAndMinus   = regexp.MustCompile(`\p{Latin}-\d+`)
+)
+
+// hasSignedNumber reports whether an expected line has a number with a sign or a decimal point. A date is no number.
+func hasSignedNumber(line string) bool {
+	line = field.ReplaceAllStringFunc(line, func(name string) string {
+		if strings.HasPrefix(name, "{digits") {
+			return strings.Repeat("1", freeDigits(strings.Trim(name, "{}")))
+		}
+		return "X"
+	})
+	line = strings.Map(func(r rune) rune {
+		if sign := foldWithSigns(r); strings.ContainsRune(signs, sign) {
+			return sign
+		}
+		return r
+	}, line)
+	inDate := findDates(line)
+	isNumber := func(match []int) bool { return !inDate[match[1]-1] }
+	isAmount := func(match []int) bool { return unit.MatchString(line[match[1]:]) }
+	return slices.ContainsFunc(signBeforeDigit.FindAllStringIndex(line, -1), isNumber) ||
+		slices.ContainsFunc(wordAndMinus.FindAllStringIndex(line, -1), isAmount) ||
+		plusAfterDigit.MatchString(line)
 }
 
 // fixedPattern returns the pattern for the text between two fields of the line, which is pieces[i].

@@ -39,7 +39,7 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 		if strings.Contains(keys, "{date}") {
 			keys += ", date_format: DD.MM.YY."
 		}
-		strict, lax := checkerWith(t, keys+", verify_signs: true"), checkerWith(t, keys)
+		strict, lax := checkerWith(t, keys+", verify_signs: true"), checkerWith(t, keys+", verify_signs: false")
 		known := inspection.Marking{Identity: inspection.Identity{Lot: "A.7"}, Time: tenthOfMarch}
 		for _, marking := range []inspection.Marking{known, {AnyIfUnknown: true}} {
 			for lines, want := range map[string]bool{k.right: true, k.wrong: false} {
@@ -49,11 +49,30 @@ func TestSignsOfFixedNumbers(t *testing.T) {
 						t.Errorf("%s as %s: got %+v, want it to pass: %v", line, k.expect, r, want)
 					}
 					if lax.Judge(o).Defects != nil {
-						t.Errorf("%s no longer passes as %s without the key", line, k.expect)
+						t.Errorf("%s no longer passes as %s with the key switched off", line, k.expect)
 					}
 				}
 			}
 		}
+	}
+}
+
+func TestSignsAreVerifiedByDefaultIfANumberHasOne(t *testing.T) {
+	for lines, want := range map[string]bool{
+		"1.5 MG|1,5 MG|TAB .5|-18|AT −18 C|AT - 18|TEMP-18 C|温度-18|T:-18|AGE 3+|5 ±1|1.{digits:2} KG|" +
+			"23.06.2029 2.5 G": true,
+		"15 MG|LOT-4725|NO.5|NO. 5|5-10|15 MG.|12:30|{lot}-12|23.06.2029|2029-06-23|EXP 06.2029|12-OKT-2029|" +
+			"DEC.28.2021|{digits:2}.{digits:2}.26": false,
+	} {
+		for line := range strings.SplitSeq(lines, "|") {
+			if got := checkerWith(t, fmt.Sprintf("expect: %q", line)).verifySigns; got != want {
+				t.Errorf("%s: got %v, want %v", line, got, want)
+			}
+		}
+	}
+	o := inspection.Observation{Output: latticeOf("15 MG", 1)}
+	if checkerWith(t, `expect: "1.5 MG"`).Judge(o).Defects == nil {
+		t.Error("15 MG passes for 1.5 MG")
 	}
 }
 

@@ -93,6 +93,7 @@ type textKeys struct {
 	LinesBelow float64 `yaml:"lines_below"`
 	// Verifies the decimal signs, plus and minus of the numbers that are written out in `expect`, so that 1.5 and 15 do
 	// not pass for each other. A point and a comma are alike. The signs within a date, lot or serial stay free.
+	// Default: true if `expect` has a number with a sign or a decimal point, such as -18 or 1.5, and otherwise false.
 	VerifySigns bool `yaml:"verify_signs"`
 	// Blurs the dots of a [dot font](../how-to/print.md#dot-fonts) into strokes before the line is read.
 	// Default: false.
@@ -151,8 +152,8 @@ func parse(tool recipe.Settings) inspection.Tool {
 	c.parseDate(s)
 	c.search = parseSearch(s)
 	c.joinDots = s.Flag("join_dots")
-	c.verifySigns = s.Flag("verify_signs")
 	c.statesSigns = s.Has("verify_signs")
+	c.verifySigns = s.Flag("verify_signs") || !c.statesSigns && hasSignedNumber(c.line)
 	c.alike = parseAlike(s, c.dates.MonthNames())
 	return inspection.Tool{Checker: c}
 }

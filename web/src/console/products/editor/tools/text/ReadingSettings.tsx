@@ -4,6 +4,7 @@ import { Checkbox } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { FlagSetting, NumberSetting, TextSetting } from '../../controls.tsx'
+import { OptionalFlagSetting } from '../../OptionalFlagSetting.tsx'
 import { textAt } from '../../recipe.ts'
 import { removeValue, setValue, type Path } from '../../yamlEdit.ts'
 import { confusedPair } from './confusion.ts'
@@ -30,10 +31,10 @@ export function ReadingSettings({ path }: { path: Path }) {
           ))}
         </div>
       )}
-      <FlagSetting
+      <OptionalFlagSetting
         label={text.verifySigns}
         path={at('verify_signs')}
-        onChanged={(isOn) => changeText((yaml) => setValue(yaml, at('verify_signs'), isOn))}
+        titles={text.signRules}
       />
       <FlagSetting label={text.joinDots} path={at('join_dots')} />
       <TextSetting label={text.alike} hint={text.alikeHint} path={at('alike')} />

@@ -18,6 +18,7 @@ export const en = {
     lines_below: 'Lines below it',
   },
   verifySigns: 'Verify decimal signs, plus and minus',
+  signRules: { unset: 'If the expected text has any', always: 'Always', never: 'Never' },
   joinDots: 'Join the dots of the print',
   alike: 'Characters that count as alike',
   alikeHint: 'Write pairs, such as UV B8. They are then not told apart.',

@@ -14,6 +14,7 @@ export const zh: typeof en = {
     lines_below: '下方行数',
   },
   verifySigns: '校验小数点和正负号',
+  signRules: { unset: '仅当预期文本中含有时', always: '始终', never: '从不' },
   joinDots: '连接点阵印字的墨点',
   alike: '视为相同的字符',
   alikeHint: '请成对填写，例如 UV B8。此后不再区分这些字符。',
