@@ -164,7 +164,8 @@ output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}
 labels: [anomaly]
 batch_sizes: [1]
 `
-	const recipe = "name: %[1]s\nmodel: %[1]s\nbudget: 60s\nkeep: {pass: none}\nclasses: {anomaly: {reject_at: 0.9}}\n"
+	const recipe = "name: %[1]s\nmodel: %[1]s\nbudget: 60s\nkeep: {pass: none}\n" +
+		"image: {refuse_repeated: false}\nclasses: {anomaly: {reject_at: 0.9}}\n"
 	const (
 		onnxFloat = 1 // TensorProto.FLOAT
 		reference = "reference: {folder: templates, align: silhouette, paint_background: true}\n"

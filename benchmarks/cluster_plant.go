@@ -156,7 +156,7 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, mod
 
 func writeClusterRecipe(dir string) error {
 	const text = "name: %[1]s\nmodel: %[1]s\nreport_at: %[2]v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n" +
-		"classes:\n  \"*\": {review_at: 1}\n"
+		"image: {refuse_repeated: false}\nclasses:\n  \"*\": {review_at: 1}\n"
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ const (
 	// opcuaBar is the highest acceptable ratio of the median OPC UA delay to the median Modbus delay.
 	opcuaBar   = 2
 	lineRecipe = "name: tiny\nmodel: tiny\nviews: [top, bottom]\nreport_at: 0.1\nbudget: 60s\nfallback: REVIEW\n" +
-		"keep: {pass: none}\n" +
+		"keep: {pass: none}\nimage: {refuse_repeated: false}\n" +
 		"classes:\n  \"*\": {review_at: 1}\n"
 	lineAlarms = "alarms.rules=[{kind: consecutive_defects}, {kind: repeated_location}, {kind: " +
 		"late_answers}, {kind: no_frames}, " +

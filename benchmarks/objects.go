@@ -56,7 +56,8 @@ func objectFrames() (frames []inspection.Frame) {
 // writeObjectRecipes writes the recipes recipeEach and recipeFixed for a model.
 func writeObjectRecipes(dir, model string) error {
 	const width, height = objectColumns * objectPitch, objectRows * objectPitch
-	head := fmt.Sprintf("budget: 60s\nkeep: {pass: none}\nimage: {size: [%d, %d]}\n", width, height) +
+	head := fmt.Sprintf("image: {size: [%d, %d], refuse_repeated: false}\n", width, height) +
+		"budget: 60s\nkeep: {pass: none}\n" +
 		"tools:\n  find: {count: {find_only: true, object: bright, min_contrast: 25, min_area_px: 6400}}\n" +
 		fmt.Sprintf("  check: {model: %s, classes: {'*': {reject_at: 0.6}}}\n", model) +
 		fmt.Sprintf("regions:\n  - {name: belt, tool: find, box: [0, 0, %d, %d]}\n", width, height)

@@ -376,7 +376,8 @@ func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 // allows 60 s per frame, so that no frame is refused for lack of time.
 func (w *peerWorkload) writeRecipe(rules string) error {
 	w.keeps = "the images of frames that do not pass, which is the default"
-	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses: {%s}\n",
+	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses: {%s}\n"+
+		"image: {refuse_repeated: false}\n",
 		w.model, peerReportAt, rules)
 	return os.WriteFile(filepath.Join(w.recipes(), w.model+".yaml"), []byte(text), 0o600)
 }

@@ -22,6 +22,7 @@ func writeRecipe(dir, name string) error {
 		return err
 	}
 	text := fmt.Sprintf("name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n"+
+		"image: {refuse_repeated: false}\n"+
 		"classes:\n  hot: {review_at: 0.3, reject_at: 0.6}\n  warm: {ignore: true}\n", name, name, reportAt)
 	return os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600)
 }
@@ -38,7 +39,7 @@ func writeRecipes(dir string, series *synthetic.Series) error {
 	// passes, and no image is saved.
 	text := fmt.Sprintf(
 		"name: pcb-pair\nmodel: pcb-pair\nreference: {folder: templates, align: none}\nreport_at: %v\nbudget: 60s\n"+
-			"fallback: REVIEW\n"+
+			"fallback: REVIEW\nimage: {refuse_repeated: false}\n"+
 			"keep: {pass: none}\nclasses:\n  \"*\": {review_at: 1}\n",
 		reportAt,
 	)

@@ -146,9 +146,10 @@ func (c neighbour) startNode(ctx context.Context, s *suite) (*nodeProcess, error
 		return nil, err
 	}
 	const rules = "classes: {'*': {reject_at: 0.6}}"
-	checks := fmt.Sprintf("model: %s\n%s\n", clusterModel, rules)
+	checks := fmt.Sprintf("image: {refuse_repeated: false}\nmodel: %s\n%s\n", clusterModel, rules)
 	if c.regions {
-		checks = fmt.Sprintf("image: {size: [%[1]d, %[1]d]}\ntools: {check: {model: %s, %s}}\nregions:\n",
+		checks = fmt.Sprintf("image: {size: [%[1]d, %[1]d], refuse_repeated: false}\n"+
+			"tools: {check: {model: %s, %s}}\nregions:\n",
 			darkSide, clusterModel, rules)
 		for i := range 4 {
 			b := image.Rect(0, 0, darkSide/2, darkSide/2).Add(image.Pt(i%2, i/2).Mul(darkSide / 2))

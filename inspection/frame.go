@@ -209,6 +209,9 @@ type Frame struct {
 	// Exposure is the camera's exposure time. It is 0 unless Age counts from the end of the exposure rather than from,
 	// say, the arrival of a file. Exposure is not stored.
 	Exposure time.Duration `json:"-"`
+	// DeliberateRepeat is true if the sender knows that it has sent the image before, as in a loop over files. The node
+	// then does not take the camera for frozen, unless the recipe states refuse_repeated: true. It is not stored.
+	DeliberateRepeat bool `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

@@ -41,6 +41,8 @@ type Job struct {
 	// judged.
 	OrderDoubt string
 	Repeated   bool // Repeated is true if the image equals the camera's previous image. See package frozen.
+	// Sighting says what else the receiving node knows about the camera's previous images.
+	Sighting Sighting
 	// ArmDoubt, if not empty, is a reason to doubt that the frame shows the part that the PLC requested. Such a frame
 	// is not judged.
 	ArmDoubt string
@@ -58,10 +60,36 @@ type Job struct {
 	FreeRunning bool
 }
 
-// RefusesRepeats reports whether an image identical to the camera's previous one should be refused. Simulated frames
+// Sighting describes a frame's place in a streak, which is a series of identical images from one camera. Most streaks
+// consist of one frame.
+type Sighting struct {
+	// Serial is the serial that the frame's sender stated. A serial from a PLC or from the image does not appear here.
+	Serial string
+	// SameAsFirst is true if the frame has the stated serial and the view of its streak's first frame.
+	SameAsFirst bool
+	// FollowsUnseen is true if this node did not see the frame directly before the streak, for example because the
+	// camera has just connected. Only the store then knows the previous image.
+	FollowsUnseen bool
+}
+
+// RecordedImage identifies the image of a recorded frame. The zero value means that there is no such frame.
+type RecordedImage struct {
+	XXH128    string
+	Serial    string
+	View      string
+	Simulated bool
+}
+
+// WatchesRepeats reports whether the node notes the frame's image, in order to detect a frozen camera. Simulated frames
 // are exempt, because evaluations and load tests reuse images and affect no real part.
+func (j *Job) WatchesRepeats() bool {
+	return j.Recipe != nil && !j.Recipe.Image.AllowRepeated && !j.Frame.Simulated
+}
+
+// RefusesRepeats reports whether the frame is suspect if its image equals the camera's previous one. A deliberate
+// repeat is not, unless the recipe states refuse_repeated: true.
 func (j *Job) RefusesRepeats() bool {
-	return j.Recipe != nil && j.Recipe.Image.RefuseRepeated && !j.Frame.Simulated
+	return j.WatchesRepeats() && (j.Recipe.Image.RefuseRepeated || !j.Frame.DeliberateRepeat)
 }
 
 // Inspector judges a frame. It is implemented by the local engine, by the client for a peer node, and by the router

@@ -205,6 +205,7 @@ func TestRoundTrips(t *testing.T) {
 			r.Frame.Age = 0
 			r.Frame.Capture = inspection.Capture{}
 			r.Frame.Exposure = 0
+			r.Frame.DeliberateRepeat = false
 			r.Frame.CameraSerial = "" // It is stored only so that a known part can confirm the camera.
 			i.Ref = ""
 			i.Node = ""

@@ -68,6 +68,8 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 
 		CameraSettings: string(f.CameraSettings),
 		CameraSerial:   f.CameraSerial,
+
+		DeliberateRepeat: f.DeliberateRepeat,
 	}
 }
 
@@ -107,6 +109,8 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		},
 		CameraSettings: inspection.CameraSettings(h.GetCameraSettings()),
 		CameraSerial:   h.GetCameraSerial(),
+
+		DeliberateRepeat: h.GetDeliberateRepeat(),
 	}
 	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {
 		f.Image.Format = inspection.SniffFormat(image.Bytes())

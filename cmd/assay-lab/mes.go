@@ -236,6 +236,8 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 				Reference: board.Reference,
 				Budget:    demo.FrameTimeout,
 				Image:     image,
+
+				DeliberateRepeat: true, // The demo reuses the same images for every board.
 			})
 			if err != nil {
 				return err

@@ -22,7 +22,8 @@ func ExampleHistory() {
 			Stride:      2,
 			Data:        inspection.NewBuffer(nil, pixels),
 		}
-		fmt.Println("frame", key.Seq, "repeated:", history.Observe(key, frozen.FingerprintOf(image)))
+		repeated, _ := history.Observe(&inspection.Frame{Key: key}, frozen.FingerprintOf(image))
+		fmt.Println("frame", key.Seq, "repeated:", repeated)
 		image.Data.Release()
 	}
 	// Output:

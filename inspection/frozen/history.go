@@ -40,6 +40,14 @@ type frame struct {
 	seq      uint64
 	pixels   Fingerprint
 	repeated bool
+	streak   streak
+}
+
+// streak describes the first frame of a series of identical images.
+type streak struct {
+	serial        string
+	view          string
+	followsUnseen bool
 }
 
 // NewHistory returns an empty History.
@@ -55,15 +63,20 @@ func newHistory(limit int) *History {
 }
 
 // Observe records a frame, and reports whether it has the same pixels as a neighbouring frame. A resent frame gets the
-// same answer as before.
+// same answer as before. The frame's Serial must be the one that its sender stated.
 //
 // The neighbours are the closest earlier and later frames that this node has seen in the session. There is a later one
 // only if frames arrive out of order. For a session's first frame, the earlier neighbour is the last frame of the
 // camera's previous session.
-func (h *History) Observe(key inspection.FrameKey, pixels Fingerprint) (repeated bool) {
+func (h *History) Observe(f *inspection.Frame, pixels Fingerprint) (repeated bool, _ inspection.Sighting) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.session(key).observe(key.Seq, pixels)
+	seen := h.session(f.Key).observe(f, pixels)
+	return seen.repeated, inspection.Sighting{
+		Serial:        f.Serial,
+		SameAsFirst:   seen.streak.serial == f.Serial && seen.streak.view == f.View,
+		FollowsUnseen: seen.streak.followsUnseen,
+	}
 }
 
 // session returns the history of a camera session, creating it if needed. It also marks the session as recently used.
@@ -77,7 +90,9 @@ func (h *History) session(key inspection.FrameKey) *session {
 		// Start the new session with the last image of the previous one, so that a frozen camera is still detected
 		// after its client restarts.
 		if previous, ok := h.latest[id.camera]; ok {
-			s.frames = []frame{{pixels: previous.frames[len(previous.frames)-1].pixels}}
+			last := previous.frames[len(previous.frames)-1]
+			last.seq = 0
+			s.frames = []frame{last}
 		}
 		e = h.recent.PushFront(s)
 		h.known[id] = e
@@ -103,18 +118,30 @@ func (h *History) evictOldest() {
 	}
 }
 
-func (s *session) observe(seq uint64, pixels Fingerprint) bool {
+func (s *session) observe(f *inspection.Frame, pixels Fingerprint) frame {
+	seq := f.Key.Seq
 	at, found := slices.BinarySearchFunc(s.frames, seq, func(f frame, n uint64) int {
 		return cmp.Compare(f.seq, n)
 	})
-	if found {
-		return s.frames[at].repeated && s.frames[at].pixels == pixels
+	next := frame{seq: seq, pixels: pixels, streak: streak{serial: f.Serial, view: f.View}}
+	switch {
+	case found && s.frames[at].pixels == pixels:
+		return s.frames[at]
+	case found: // The camera has used one key for two images, which the pipeline refuses.
+		return next
+	case at > 0 && s.frames[at-1].pixels == pixels:
+		next.repeated = true
+		next.streak = s.frames[at-1].streak
+	case at < len(s.frames) && s.frames[at].seq == seq+1 && s.frames[at].pixels == pixels:
+		next.repeated = true
+		next.streak = s.frames[at].streak
+	default:
+		// Between two sessions, or during a gap in the sequence numbers, the camera may have used another node.
+		next.streak.followsUnseen = at == 0 || seq == 1 || s.frames[at-1].seq != seq-1
 	}
-	repeated := at > 0 && s.frames[at-1].pixels == pixels ||
-		at < len(s.frames) && s.frames[at].seq == seq+1 && s.frames[at].pixels == pixels
-	s.frames = slices.Insert(s.frames, at, frame{seq: seq, pixels: pixels, repeated: repeated})
+	s.frames = slices.Insert(s.frames, at, next)
 	if len(s.frames) > maxFrames {
 		s.frames = slices.Delete(s.frames, 0, len(s.frames)-maxFrames)
 	}
-	return repeated
+	return next
 }

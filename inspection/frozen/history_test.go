@@ -6,6 +6,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
+// observe reports whether a frame without a serial repeats an image.
+func observe(h *History, key inspection.FrameKey, pixels Fingerprint) bool {
+	repeated, _ := h.Observe(&inspection.Frame{Key: key}, pixels)
+	return repeated
+}
+
 func TestHistoryDetectsRepeatsPerCamera(t *testing.T) {
 	r := newHistory(3)
 	key := func(camera, session string, seq uint64) inspection.FrameKey {
@@ -37,7 +43,7 @@ func TestHistoryDetectsRepeatsPerCamera(t *testing.T) {
 		{key("c", "x", 2), one, true},
 		{key("a", "z", 1), one, true},
 	} {
-		if got := r.Observe(c.key, c.pixels); got != c.want {
+		if got := observe(r, c.key, c.pixels); got != c.want {
 			t.Errorf("step %d, %s: got repeated %v, want %v", i, c.key, got, c.want)
 		}
 	}
@@ -46,7 +52,7 @@ func TestHistoryDetectsRepeatsPerCamera(t *testing.T) {
 			r.recent.Len(), len(r.known), len(r.latest))
 	}
 	for i := range uint64(10) {
-		r.Observe(key("d", string(rune('a'+i)), 1), Fingerprint(3+i))
+		observe(r, key("d", string(rune('a'+i)), 1), Fingerprint(3+i))
 	}
 	if r.recent.Len() != 3 || len(r.known) != 3 || len(r.latest) != 1 {
 		t.Errorf("after ten sessions of one camera: got %d and %d histories remembered of %d cameras, want 3 of 1",
@@ -62,7 +68,7 @@ func TestRepeatsOfTwoSessionsOfOneCamera(t *testing.T) {
 	see := func(session string, seq uint64, pixels Fingerprint, want bool) {
 		t.Helper()
 		key := inspection.FrameKey{Line: "l", Station: "s", Camera: "a", Session: session, Seq: seq}
-		if got := r.Observe(key, pixels); got != want {
+		if got := observe(r, key, pixels); got != want {
 			t.Errorf("session %s, frame %d: got repeated %v, want %v", session, seq, got, want)
 		}
 	}
@@ -82,7 +88,7 @@ func TestRepeatsOutOfOrder(t *testing.T) {
 	r := newHistory(1)
 	see := func(seq uint64, pixels Fingerprint, want bool) {
 		t.Helper()
-		if got := r.Observe(inspection.FrameKey{Session: "x", Seq: seq}, pixels); got != want {
+		if got := observe(r, inspection.FrameKey{Session: "x", Seq: seq}, pixels); got != want {
 			t.Errorf("frame %d: got repeated %v, want %v", seq, got, want)
 		}
 	}
@@ -99,5 +105,32 @@ func TestRepeatsOutOfOrder(t *testing.T) {
 	}
 	if n := len(r.known[sessionID{session: "x"}].Value.(*session).frames); n != maxFrames {
 		t.Errorf("%d images are remembered, want %d", n, maxFrames)
+	}
+}
+
+func TestStreakBelongsToItsFirstFrame(t *testing.T) {
+	h := NewHistory()
+	for _, c := range []struct {
+		name, session, serial, view          string
+		seq                                  uint64
+		pixels                               Fingerprint
+		repeated, sameAsFirst, followsUnseen bool
+	}{
+		{"the first frame", "x", "A", "top", 1, 1, false, true, true},
+		{"its repeat", "x", "A", "top", 2, 1, true, true, true},
+		{"a new image", "x", "B", "top", 3, 2, false, true, false},
+		{"another view", "x", "B", "side", 4, 2, true, false, false},
+		{"another serial", "x", "C", "top", 5, 2, true, false, false},
+		{"that serial again", "x", "C", "top", 6, 2, true, false, false},
+		{"that serial in a new session", "y", "C", "top", 1, 2, true, false, false},
+		{"the first serial again", "y", "B", "top", 2, 2, true, true, false},
+		{"a new image after a gap", "y", "D", "top", 4, 3, false, true, true},
+		{"a new image in a new session", "z", "E", "top", 1, 4, false, true, true},
+	} {
+		f := inspection.Frame{Key: inspection.FrameKey{Session: c.session, Seq: c.seq}, Serial: c.serial, View: c.view}
+		want := inspection.Sighting{Serial: c.serial, SameAsFirst: c.sameAsFirst, FollowsUnseen: c.followsUnseen}
+		if repeated, got := h.Observe(&f, c.pixels); repeated != c.repeated || got != want {
+			t.Errorf("%s: got %v and %+v, want %v and %+v", c.name, repeated, got, c.repeated, want)
+		}
 	}
 }

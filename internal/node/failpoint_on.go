@@ -50,9 +50,11 @@ func (unrecorded) Lookup(_ context.Context, key inspection.FrameKey) (inspection
 	return inspection.Result{}, fmt.Errorf("look up %s: %w", key, inspection.ErrNotFound)
 }
 
-func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error) {
-	return "", nil
+func (unrecorded) ImageBefore(context.Context, inspection.FrameKey) (inspection.RecordedImage, error) {
+	return inspection.RecordedImage{}, nil
 }
+
+func (unrecorded) IdentifiesPart(*inspection.Frame) bool { return false }
 
 func (unrecorded) Veto(context.Context, inspection.FrameKey, bool) (interlock.Veto, error) {
 	return interlock.Veto{}, nil

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -30,7 +29,10 @@ type Store interface {
 	// Veto returns the reason, if any, why the part shown in a recorded frame must not pass. The argument `committed`
 	// is true if the caller has just committed the frame.
 	Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error)
-	frozen.Store
+	// ImageBefore returns the last image that was recorded for key's camera before the frame with that key.
+	ImageBefore(ctx context.Context, key inspection.FrameKey) (inspection.RecordedImage, error)
+	// IdentifiesPart reports whether the frame's serial stands for one part. It must not block.
+	IdentifiesPart(f *inspection.Frame) bool
 }
 
 // Challenges provides the state of challenges. Its methods are called for every frame and must not block.
@@ -78,7 +80,6 @@ type Coordinator struct {
 	latency   *commitLatency
 	announced *announcementCache
 	retention *imageRetention
-	baseline  *frozen.Baseline
 	pending   pendingFrames
 	sampler   inspection.SpotChecker
 	timers    sync.Pool // timers contains stopped *time.Timer values for reuse.
@@ -130,7 +131,6 @@ func New(
 		latency:   newCommitLatency(cfg.CommitReserve),
 		announced: newAnnouncementCache(cfg.Unrecorded),
 		retention: newImageRetention(cfg.KeepSimulated),
-		baseline:  frozen.NewBaseline(store),
 		pending:   pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
 		frames:    map[inspection.FrameKey]*inFlightFrame{},
 

@@ -25,7 +25,7 @@ type memStore struct {
 	commit func(entries []inspection.Entry) (time.Duration, error) // optional delay and error for each commit
 	lookup func(key inspection.FrameKey) (time.Duration, error)
 
-	// last supplies the result of LastImage. If last is nil, there is no previous image.
+	// last supplies the hash for ImageBefore. If last is nil, there is no previous image.
 	last func() (string, error)
 
 	mu      sync.Mutex
@@ -123,12 +123,14 @@ func (s *memStore) Lookup(ctx context.Context, key inspection.FrameKey) (inspect
 	return c, nil
 }
 
-func (s *memStore) LastImage(context.Context, inspection.FrameKey) (string, error) {
-	if s.last == nil {
-		return "", nil
+func (s *memStore) ImageBefore(context.Context, inspection.FrameKey) (last inspection.RecordedImage, err error) {
+	if s.last != nil {
+		last.XXH128, err = s.last()
 	}
-	return s.last()
+	return last, err
 }
+
+func (*memStore) IdentifiesPart(f *inspection.Frame) bool { return f.Serial != "" }
 
 func (*memStore) Veto(context.Context, inspection.FrameKey, bool) (interlock.Veto, error) {
 	return interlock.Veto{}, nil

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -25,6 +26,8 @@ type inFlightFrame struct {
 	// identified is closed when the attempt to read the serial from the image has ended. It is nil if no serial has to
 	// be read.
 	identified chan struct{}
+	// frozen is set once the store has shown that the image repeats that of another part.
+	frozen atomic.Bool
 
 	answer inspection.Answer
 	err    error // set if the frame could not be recorded

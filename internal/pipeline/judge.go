@@ -24,7 +24,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	c.metrics.receiveTime.Observe(received.Seconds())
 	defer func() {
 		c.explainExcess(&f.job, &j)
-		if f.job.Repeated && j.Source == inspection.SourceFallback {
+		if (f.job.Repeated || f.frozen.Load()) && j.Source == inspection.SourceFallback {
 			// A repeated image may show the previous part, so an operator must not be asked to review it. Raise a
 			// fallback verdict of REVIEW to UNDETERMINED.
 			j.Verdict = inspection.Strictest(j.Verdict, inspection.Undetermined)
@@ -116,39 +116,12 @@ func (c *Coordinator) startInspect(f *inFlightFrame, priority inspection.Priorit
 			job.Priority = priority
 			job.Deadline = deadline
 			job.Frame.Image.Data = f.image
-			if job.RefusesRepeats() {
-				repeated, err := c.baseline.Observe(c.inspectorCtx, job.Frame.Key, f.xxh128)
-				if err != nil {
-					return err
-				}
-				job.Repeated = job.Repeated || repeated
-			}
-			if job.Repeated {
-				f.inspectorResult = c.inspectRepeat(job, f.xxh128)
-			} else {
-				f.inspectorResult = c.inspect(job)
-			}
+			f.inspectorResult = c.inspectUnlessFrozen(f, job)
 			return f.inspectorResult.err
 		})
 		c.logPanic(f, f.inspectorResult.err)
 	}()
 	return answered
-}
-
-// inspectRepeat judges an image that is identical to the camera's previous image. There are two possible causes. If the
-// image is already recorded for the same part, the camera has only resent it, and the recorded judgement stays valid.
-// Otherwise the camera is assumed to be frozen.
-func (c *Coordinator) inspectRepeat(job inspection.Job, xxh128 string) inspectorResult {
-	resend := c.store.Resend(c.inspectorCtx, &job.Frame, xxh128)
-	job.Repeated = resend == inspection.NotResent
-	r := c.inspect(job)
-	if r.err == nil && resend == inspection.ResentJudged && r.judgement.Verdict == inspection.Pass {
-		// This looks like a harmless resend, but a frozen camera may repeat the serial as well as the image. A new part
-		// could then be in front of the camera, so do not answer PASS.
-		r.judgement = c.ruleJudgement(job, inspection.ReasonRepeatedImage,
-			"the image equals the camera's previous frame")
-	}
-	return r
 }
 
 // logPanic logs err with its stack if it is a recovered panic.

@@ -105,11 +105,18 @@ func resendOf(counted []*resultRow) inspection.Resend {
 	return inspection.NotResent
 }
 
+// IdentifiesPart reports whether f's serial stands for one part. It does not if the serial is missing, is a scanner's
+// text for an unreadable code, or identifies a reusable carrier.
+func (s *Store) IdentifiesPart(f *inspection.Frame) bool {
+	rules := s.w.rules.Load()
+	return !rules.isNoRead(f.Serial) && !rules.hasCarriers(f.Key)
+}
+
 // Resend reports whether f's image has already been recorded for the same part and view. When it cannot tell, it
 // returns NotResent. That happens if the database is unreadable, or if the serial number is not unique, as with a
 // reusable carrier.
 func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend {
-	if rules := s.w.rules.Load(); rules.isNoRead(f.Serial) || rules.hasCarriers(f.Key) {
+	if !s.IdentifiesPart(f) {
 		return inspection.NotResent
 	}
 	var counted []*resultRow

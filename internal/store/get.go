@@ -41,17 +41,26 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 	return r.Result, nil
 }
 
-// LastImage returns the XXH128 hash of the latest image recorded from the camera in key, in any session. It returns ""
-// if there is none.
-func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
-	query := "SELECT image_xxh128 FROM " + s.dialect().Indexed("results", "results_camera") + `
-		WHERE line = $1 AND station = $2 AND camera = $3 AND image_xxh128 <> ''
-		ORDER BY received DESC, n DESC LIMIT 1`
-	xxh128, err = ReadFirst(ctx, s.nodePool, SelectValues[string](query, key.Line, key.Station, key.Camera))
-	if err != nil {
-		return "", fmt.Errorf("store: the last image of camera %s: %w", key.Camera, err)
+// ImageBefore returns the latest image that was recorded from the camera in key, in any session. It leaves out the
+// frame with that key and the later frames of its session, which may have been recorded first.
+func (s *Store) ImageBefore(ctx context.Context, key inspection.FrameKey) (inspection.RecordedImage, error) {
+	columns := func(im *inspection.RecordedImage) []Column {
+		return []Column{
+			{"image_xxh128", &im.XXH128},
+			{"serial", &im.Serial},
+			{"view", &im.View},
+			{"simulated", &im.Simulated},
+		}
 	}
-	return xxh128, nil
+	from := s.dialect().Indexed("results", "results_camera") + `
+		WHERE line = $1 AND station = $2 AND camera = $3 AND image_xxh128 <> '' AND (session <> $4 OR seq < $5)
+		ORDER BY received DESC, n DESC LIMIT 1`
+	query := SelectRows(columns, from, key.Line, key.Station, key.Camera, key.Session, int64(key.Seq))
+	last, err := ReadFirst(ctx, s.nodePool, query)
+	if err != nil {
+		return last, fmt.Errorf("store: the last image of camera %s: %w", key.Camera, err)
+	}
+	return last, nil
 }
 
 func (s *Store) get(ctx context.Context, from *ReadPool, id inspection.ResultID) (*resultRow, error) {

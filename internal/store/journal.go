@@ -444,13 +444,16 @@ func (j *Journal) Lookup(ctx context.Context, key inspection.FrameKey) (inspecti
 	return r, err
 }
 
-// LastImage is like Store.LastImage, but returns "" while the database is unreachable.
-func (j *Journal) LastImage(ctx context.Context, key inspection.FrameKey) (string, error) {
+// ImageBefore is like Store.ImageBefore, but finds no image while the database is unreachable.
+func (j *Journal) ImageBefore(ctx context.Context, key inspection.FrameKey) (inspection.RecordedImage, error) {
 	limited, cancel := j.whileLeased(ctx)
 	defer cancel()
-	xxh128, _ := j.store.LastImage(limited, key)
-	return xxh128, ctx.Err()
+	last, _ := j.store.ImageBefore(limited, key)
+	return last, ctx.Err()
 }
+
+// IdentifiesPart calls Store.IdentifiesPart.
+func (j *Journal) IdentifiesPart(f *inspection.Frame) bool { return j.store.IdentifiesPart(f) }
 
 // Resend reports whether an image was already recorded, like Store.Resend. If the database is unreachable, it gives up
 // when the node's lease expires.

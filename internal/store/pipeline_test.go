@@ -382,7 +382,7 @@ func TestIntegrationSharedOrdersAndRecords(t *testing.T) {
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")})
 	orders, err2 := s.JobOrdersOf(ctx, "l", "s", 5)
-	_, err3 := s.LastImage(ctx, entries[0].Key)
+	_, err3 := s.ImageBefore(ctx, entries[0].Key)
 	noError(t, errors.Join(err1, err2, err3))
 	if got := fmt.Sprint(len(acts), len(orders)); got != "2 1" {
 		t.Errorf("records, job orders: got %s, want 2 1", got)

@@ -101,7 +101,8 @@ func RenderBoard(t testing.TB, series *synthetic.Series, i int) synthetic.Board 
 	})
 }
 
-// BoardFrame returns board i of a series as a camera would send it, in JPEG or PNG.
+// BoardFrame returns board i of a series as a camera would send it, in JPEG or PNG. The frame is marked as a deliberate
+// repeat, because tests use one board for many parts.
 func BoardFrame(t testing.TB, series *synthetic.Series, i int, format inspection.ImageFormat) inspection.Frame {
 	t.Helper()
 	board := RenderBoard(t, series, i)
@@ -116,6 +117,8 @@ func BoardFrame(t testing.TB, series *synthetic.Series, i int, format inspection
 		View:      board.View,
 		Reference: board.Reference,
 		Image:     inspection.Image{Format: format, Data: inspection.NewBuffer(nil, bytes.Clone(data))},
+
+		DeliberateRepeat: true,
 	}
 }
 

@@ -82,9 +82,11 @@ func CloseCamera(t testing.TB, stream *camera.Stream) {
 	}
 }
 
-// Send queues a frame on the stream, and returns a ticket with which to wait for the outcome.
+// Send queues a frame on the stream, and returns a ticket with which to wait for the outcome. The frame is marked as a
+// deliberate repeat, because tests use one image for many parts. To simulate a frozen camera, call stream.Send instead.
 func (n *Node) Send(stream *camera.Stream, f inspection.Frame) *camera.Ticket {
 	n.T.Helper()
+	f.DeliberateRepeat = true
 	ticket, err := stream.Send(n.Context(), f)
 	if err != nil {
 		n.T.Fatalf("send %s: %v", f.Serial, err)

@@ -30,7 +30,7 @@ import (
 // part.
 const stripesRecipe = `name: stripes
 budget: 10m
-image: {size: [96, 32]}
+image: {size: [96, 32], refuse_repeated: false}
 regions:
   - {name: quality, tool: bright, box: [0, 0, 32, 32]}
   - {name: hundreds, tool: grey, box: [32, 0, 64, 32]}

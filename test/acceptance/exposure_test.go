@@ -33,7 +33,7 @@ var exposedProducts = map[string]struct {
 // refused, it was the check of the camera settings that caught it.
 const exposedRecipe = `name: %s
 budget: 1m
-image: {size: [256, 32]}
+image: {size: [256, 32], refuse_repeated: false}
 regions: [{name: all, tool: light, box: [0, 0, 256, 32]}]
 tools: {light: {brightness: {min: 10, max: 200}}}
 %s

@@ -26,7 +26,7 @@ import (
 const (
 	fixtureRecipe = `name: marked
 budget: 1m
-image: {size: [240, 120]}
+image: {size: [240, 120], refuse_repeated: false}
 regions:
   - {name: mark, tool: serial, box: [0, 0, 120, 120]}
   - {name: label, tool: label, box: [120, 0, 240, 120]}

@@ -9,7 +9,7 @@ const station = { line: 'line-3', station: 'aoi-1' }
 const hash = 'stations/line-3/aoi-1'
 const cover = `name: cover
 budget: 1m
-image: {size: [480, 480]}
+image: {size: [480, 480], refuse_repeated: false}
 regions: [{name: face, tool: finish, box: [0, 0, 480, 480]}]
 tools: {finish: {brightness: {min: 20, max: 240}}}
 `

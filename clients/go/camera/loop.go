@@ -12,7 +12,8 @@ import (
 
 // Loop is a Source that repeats another source for several rounds. From the second round on, Loop changes each frame's
 // RunID, so that the node records a new run of the same part. For example, an empty RunID becomes "round-2", and "a"
-// becomes "a/round-2".
+// becomes "a/round-2". Loop also marks these frames as deliberate repeats, so that the node does not take the camera for
+// frozen.
 type Loop struct {
 	open   func() (Source, error)
 	rounds int
@@ -63,7 +64,7 @@ func (l *Loop) Next(ctx context.Context) (Acquisition, error) {
 		switch {
 		case err == nil:
 			l.count++
-			return l.setRunID(acq)
+			return l.markRepeat(acq)
 		case errors.Is(err, ErrAcquisition):
 			l.count++
 			return acq, err
@@ -94,8 +95,10 @@ func (l *Loop) nextRound() error {
 	return nil
 }
 
-func (l *Loop) setRunID(acq Acquisition) (Acquisition, error) {
+func (l *Loop) markRepeat(acq Acquisition) (Acquisition, error) {
 	if l.round == 1 {
+		// If the same loop has run before, its last image precedes this loop's first one.
+		acq.Frame.DeliberateRepeat = acq.Frame.DeliberateRepeat || l.count == 1 && l.rounds != 1
 		return acq, nil
 	}
 	runID := fmt.Sprintf("round-%d", l.round)
@@ -108,6 +111,7 @@ func (l *Loop) setRunID(acq Acquisition) (Acquisition, error) {
 		return acq, fmt.Errorf("%w: %s: %w: give shorter run ids", ErrAcquisition, acq.Name, err)
 	}
 	acq.Frame.RunID = runID
+	acq.Frame.DeliberateRepeat = true
 	return acq, nil
 }
 

@@ -46,6 +46,21 @@ func TestLoopRepeatsForever(t *testing.T) {
 	}
 }
 
+func TestLoopMarksItsRepeatsAsDeliberate(t *testing.T) {
+	for rounds, want := range map[int][]bool{1: {false, false}, 2: {true, false, true, true}} {
+		l, err := NewLoop(rounds, func() (Source, error) { return &scriptedSource{names: []string{"a", "b"}}, nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, want := range want {
+			if acq, err := l.Next(t.Context()); err != nil || acq.Frame.DeliberateRepeat != want {
+				t.Errorf("frame %d in %d rounds: got %v and %v, want %v",
+					i+1, rounds, acq.Frame.DeliberateRepeat, err, want)
+			}
+		}
+	}
+}
+
 func TestLoopEnds(t *testing.T) {
 	l, err := NewLoop(0, func() (Source, error) { return &scriptedSource{}, nil })
 	if err != nil {

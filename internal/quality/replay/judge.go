@@ -346,7 +346,7 @@ func (s *Service) inspect(
 		Recipe:   with.Recipe,
 		Model:    with.Model,
 		Priority: inspection.PriorityBulk,
-		Repeated: im.Repeated && with.Recipe.Image.RefuseRepeated,
+		Repeated: im.Repeated && !with.Recipe.Image.AllowRepeated,
 	}
 	if im.Item != "" {
 		job.Recipe = matchingOnlyStated(*with.Recipe)

@@ -39,12 +39,12 @@ func (s *InspectionService) resolveJob(job *inspection.Job, repeats *frozen.Hist
 	if err := checkSegments(f, job.Recipe); err != nil {
 		return err
 	}
-	if job.RefusesRepeats() {
-		job.Repeated = repeats.Observe(f.Key, frozen.FingerprintOf(f.Image))
-	}
-
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
 		f.View = views[0]
+	}
+	if job.WatchesRepeats() {
+		job.Repeated, job.Sighting = repeats.Observe(f, frozen.FingerprintOf(f.Image))
+		job.Repeated = job.Repeated && job.RefusesRepeats()
 	}
 	if stamp := s.deps.Stamp; stamp != nil {
 		stamp(f, job.Recipe)

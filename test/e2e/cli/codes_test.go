@@ -16,7 +16,7 @@ func TestFileNamesAgainstCodes(t *testing.T) {
 	n := testutil.NewNode(t)
 	n.WriteRecipe("read.yaml", `name: read
 budget: 1m
-image: {size: [120, 120]}
+image: {size: [120, 120], refuse_repeated: false}
 regions: [{name: mark, tool: serial, box: [0, 0, 120, 120]}]
 tools: {serial: {code: {format: datamatrix}, sets: serial}}
 `)

@@ -321,7 +321,7 @@ class Heatmap(_message.Message):
     def __init__(self, png: _Optional[bytes] = ..., area: _Optional[_Union[Box, _Mapping]] = ..., low: _Optional[float] = ..., high: _Optional[float] = ...) -> None: ...
 
 class ImageStats(_message.Message):
-    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen")
+    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen", "sharpness_scale")
     WIDTH_FIELD_NUMBER: _ClassVar[int]
     HEIGHT_FIELD_NUMBER: _ClassVar[int]
     MEAN_FIELD_NUMBER: _ClassVar[int]
@@ -333,6 +333,7 @@ class ImageStats(_message.Message):
     REPEATED_FIELD_NUMBER: _ClassVar[int]
     POSE_FIELD_NUMBER: _ClassVar[int]
     MISSHAPEN_FIELD_NUMBER: _ClassVar[int]
+    SHARPNESS_SCALE_FIELD_NUMBER: _ClassVar[int]
     width: int
     height: int
     mean: float
@@ -344,7 +345,8 @@ class ImageStats(_message.Message):
     repeated: bool
     pose: Pose
     misshapen: bool
-    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ...) -> None: ...
+    sharpness_scale: int
+    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ..., sharpness_scale: _Optional[int] = ...) -> None: ...
 
 class Timings(_message.Message):
     __slots__ = ("receive", "queue", "decode", "compute_input", "compute_infer", "compute_output", "forward", "commit")

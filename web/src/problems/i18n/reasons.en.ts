@@ -73,7 +73,8 @@ export const reasons = {
   COUNT: 'There are more defects than the product allows.',
   CONTAINED: 'The part had passed. A containment holds it until you decide.',
   IMAGE_LIMITS: 'The image does not have the expected brightness, sharpness or size.',
-  REPEATED_IMAGE: 'The camera sent the same image twice. Restart the camera.',
+  REPEATED_IMAGE:
+    'The camera sent the same image twice. Restart the camera. If identical images are expected, accept them in the product (refuse_repeated: false).',
   ALIGNMENT: 'The part was not in its usual position.',
   REFERENCE:
     'The image does not fit the product’s template or model. Check that the right product is selected.',

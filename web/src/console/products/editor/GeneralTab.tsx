@@ -8,6 +8,7 @@ import { describeProblem, useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { addImageLimits } from './imageLimits.ts'
+import { OptionalFlagSetting } from './OptionalFlagSetting.tsx'
 import { setScaleOrigin } from './origin.ts'
 import { PlcValues } from './PlcValues.tsx'
 import { keysAt, listAt, millisecondsOf, modelOf, textAt, toolsOf } from './recipe.ts'
@@ -131,7 +132,11 @@ function Limits() {
             {text.takeImageLimits}
           </button>
         )}
-        <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
+        <OptionalFlagSetting
+          label={text.refuseRepeated}
+          path={['image', 'refuse_repeated']}
+          titles={text.repeatRules}
+        />
         <Explanation>{text.imageLimitsHint}</Explanation>
       </Card>
       <Card title={text.defectsAndImages}>

@@ -140,7 +140,12 @@ export const en = {
   minSharpness: 'Lowest sharpness',
   width: 'Width, px',
   height: 'Height, px',
-  refuseRepeated: 'Refuse an image that equals the one before (frozen camera)',
+  refuseRepeated: 'An image that equals the one before (frozen camera)',
+  repeatRules: {
+    unset: 'Refuse it, unless the camera states the same serial',
+    always: 'Always refuse it',
+    never: 'Accept it (for a camera without noise)',
+  },
   failedParts: 'Parts that fail for a defect',
   ejectOnly: 'Eject only, without review',
   ejectOnlyHint:

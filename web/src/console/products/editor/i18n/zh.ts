@@ -124,7 +124,12 @@ export const zh: typeof en = {
   minSharpness: '最低清晰度',
   width: '宽度（像素）',
   height: '高度（像素）',
-  refuseRepeated: '不接受与上一张完全相同的图像（相机卡死）',
+  refuseRepeated: '与上一张完全相同的图像（相机卡死）',
+  repeatRules: {
+    unset: '拒绝，除非相机给出相同的序列号',
+    always: '始终拒绝',
+    never: '接受（用于没有噪声的相机）',
+  },
   failedParts: '因缺陷不合格的工件',
   ejectOnly: '仅剔除，不复判',
   ejectOnlyHint: '这些缺陷无人确认，因此发布检查需要您提供不良品图像来测试更改。请在“图像”页添加。',
