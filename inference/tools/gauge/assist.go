@@ -105,14 +105,12 @@ func (g *checker) proposeLocalSizes(p inspection.Proposal, m *measurement, scale
 		}
 		return crests, nil
 	}
-	if !g.hasOppositePoints() || g.declinesTwoPoint {
+	if !g.judgesTwoPoint() {
 		return track{}, nil
 	}
-	// A twelfth of the track is 15 degrees of a circle. A median over that angle hides only 1 % of an ovality.
-	const share, shortestPx, longestPx = 1.0 / 12, 20, 60
 	sizes := g.features[0].twoPointSizes(m.first, m.second)
-	window := math.Floor(min(max(share*sizes.extent(), shortestPx), longestPx, sizes.extent()/4))
-	if window < pitchPx {
+	window := sizes.defaultWindow()
+	if window == 0 {
 		p["two_point_px"] = nil
 		return track{}, nil
 	}

@@ -68,8 +68,8 @@ func (g *checker) run(crop inspection.Crop) (measurement, error) {
 		g.read(m.first, m.second, &tool, &m)
 	}
 	m.findWorst()
-	if g.twoPointPx > 0 {
-		m.twoPoint, m.twoPointRefusal = g.features[0].twoPointSizes(m.first, m.second).medianFiltered(g.twoPointPx)
+	if g.judgesTwoPoint() {
+		g.measureTwoPoint(&tool, crop.Region(), &m)
 	}
 	return m, nil
 }

@@ -176,6 +176,8 @@ func (g *checker) proposalFor(good inspection.GoodPart, m measurement) (inspecti
 	}
 	tolerance := min(max(leastPx, shareOfSize*m.reading), mostPx)
 	switch g.measure {
+	case width, diameter:
+		tolerance = max(tolerance, proposedBurrFactor*m.twoPoint.spreadAround(m.reading))
 	case position:
 		datum := g.datumIn(good.Of)
 		ofCalipers["datum"] = []float64{real(datum), imag(datum)}

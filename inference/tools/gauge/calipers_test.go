@@ -71,7 +71,9 @@ func TestCalipersFollowThePartAndIgnoreABurr(t *testing.T) {
 		shoot(bar, angleDeg, 1).Judge(t, region, withCalipers(width, 40, "", onGround)).WantNear(t, width, 40.3, 0.05)
 	}
 	burred := scene(plain, flawed(round(30), 9, 12, partShade)...)
-	got := burred.Judge(t, sceneRegion, withCalipers(diameter, 60, "", onGround))
+	// The burr is more than half as wide as the median filter, so a micrometer would read it.
+	burred.Judge(t, sceneRegion, withCalipers(diameter, 60, "", onGround)).Want(t, inspection.Fail, largestTwoPoint)
+	got := burred.Judge(t, sceneRegion, withCalipers(diameter, 60, "", onGround+", two_point_px: none"))
 	got.Want(t, inspection.Pass, "")
 	got.WantNear(t, diameter, 60, 0.15)
 	got.WantNear(t, agreementName, 88, 3)

@@ -44,7 +44,7 @@ type checker struct {
 	needsSetup bool
 
 	edgeCount        int         // edgeCount is the good part's number of edges, or 0 if the recipe does not state it.
-	twoPointPx       float64     // twoPointPx is the length of the median filter, or 0 if no two-point size is measured.
+	twoPointPx       float64     // twoPointPx is the length of the median filter, or 0 for the default length.
 	thread           *threadKeys // thread is nil if no thread is measured.
 	declinesTwoPoint bool        // declinesTwoPoint is true if the recipe sets two_point_px to `none`.
 }
@@ -56,7 +56,7 @@ type measurement struct {
 	found              []consensus // found has one entry for each feature, unless the gauge has refused to measure.
 	missing            string      // missing explains why no edge was found. It is empty if there is a reading.
 
-	twoPoint        track // twoPoint contains the filtered two-point sizes, if the recipe asks for them.
+	twoPoint        track // twoPoint contains the filtered two-point sizes. It is empty if none are judged.
 	twoPointRefusal error
 
 	// These boxes are in frame coordinates. readingPlace marks the measured dimension, and featurePlace marks the whole

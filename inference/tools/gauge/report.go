@@ -40,7 +40,7 @@ func (g *checker) NumberNames() []string {
 	if g.maxDeviation > 0 {
 		names = append(names, deviationName)
 	}
-	if g.twoPointPx > 0 {
+	if g.judgesTwoPoint() {
 		names = append(names, smallestTwoPoint, largestTwoPoint)
 	}
 	if g.thread != nil {
@@ -88,11 +88,10 @@ func (g *checker) addLocalSizes(r *report) {
 	if g.thread != nil {
 		r.addThread(g.thread, g.limits)
 	}
-	if g.twoPointPx == 0 {
-		return
-	}
 	if r.twoPointRefusal != nil {
 		r.Refuse(problemOf(r.twoPointRefusal))
+	}
+	if len(r.twoPoint.spots) == 0 {
 		return
 	}
 	r.addSmallest(smallestTwoPoint, r.twoPoint, g.limits.min)

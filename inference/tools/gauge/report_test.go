@@ -31,7 +31,7 @@ func wantDefects(t *testing.T, got tooltest.Ruling, want int) {
 
 func TestEachPlaceIsADefect(t *testing.T) {
 	got := darkPart(withSpecks(round(30), [3]float64{-30, 0, 5}, [3]float64{30, 0, 7}, [3]float64{0, 30, 2})).
-		Judge(t, sceneRegion, sixtyPx(diameter))
+		Judge(t, sceneRegion, strings.Replace(sixtyPx(diameter), "unit:", "two_point_px: none, unit:", 1))
 	wantDefects(t, got, 2)
 	wantPlace(t, got, 29, 64, 26)
 	wantPlace(t, got, 101, 64, 26)

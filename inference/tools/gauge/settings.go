@@ -51,11 +51,13 @@ type gaugeKeys struct {
 	Min float64 `yaml:"min"`
 	// The largest value that passes. Values: in `unit`, or degrees. Default: no limit.
 	Max float64 `yaml:"max"`
-	// Makes the limits of a width or diameter apply to every pair of opposite points, which is the two-point size of
-	// ISO 14405-1. The tool then also reports `smallest_two_point` and `largest_two_point`. The number is the length of
+	// The limits of a width or diameter apply to every pair of opposite points, which is the two-point size of
+	// ISO 14405-1. The tool also reports `smallest_two_point` and `largest_two_point`. The number is the length of
 	// edge over which a median is taken first, so a speck of less than half that length counts only for
-	// `max_deviation`. An arc must span more than 180 degrees. Values: px, 2 to 10000, or `none` to judge only the
-	// fitted size. Default: `none`.
+	// `max_deviation`. An arc must span more than 180 degrees. With a number, a gap in the edge is FAIL with the defect
+	// `edge_gap`. Values: px, 2 to 10000, or `none` to judge only the fitted size. Default: a twelfth of the edge that
+	// has opposite points, within 20 to 60 px, and at most a quarter of that edge. An edge without opposite points has
+	// only its fitted size.
 	TwoPointPx any `yaml:"two_point_px"`
 	// Measures a `largest_width` as a thread, pitch by pitch. The gauge's limits then also apply to the diameters
 	// `lowest_crest` and `highest_crest`, and the tool reports `highest_root`, `pitch` and `crests` too. Write `none`

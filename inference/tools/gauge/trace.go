@@ -21,11 +21,7 @@ func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge
 	if f.isContour { // A wider caliper would cut off the crests of a thread.
 		lines = 1
 	}
-	extent := c.spanPx
-	if e.seen.isCircle() {
-		extent = e.seen.radius * f.arcDeg * degree
-	}
-	scans := f.scans(area, e.seen, max(int(math.Ceil(extent/float64(lines))), 2*fewestCalipers))
+	scans := f.sideBySide(area, c, e.seen, lines)
 	clearest := c.clearest()
 	levels := edgeLevels(clearest)
 	e.found = make([]point, 0, len(scans))
@@ -62,6 +58,15 @@ func (f feature) trace(tool *scanner, area inspection.Area, c consensus, e *edge
 	e.points = tool.rectify(e.found)
 	f.fitShape(e)
 	return true
+}
+
+// sideBySide returns the middle lines of calipers that are widthPx wide, and together cover an edge of the given shape.
+func (f feature) sideBySide(area inspection.Area, c consensus, seen shape, widthPx int) []scan {
+	extent := c.spanPx
+	if seen.isCircle() {
+		extent = seen.radius * f.arcDeg * degree
+	}
+	return f.scans(area, seen, max(int(math.Ceil(extent/float64(widthPx))), 2*fewestCalipers))
 }
 
 // clearest returns the agreeing calipers that have at least half of the edge's full contrast. The others may lie under

@@ -1,10 +1,12 @@
 package gauge
 
 import (
+	"cmp"
 	"math"
 	"math/cmplx"
 	"slices"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
@@ -20,6 +22,35 @@ const (
 // hasOppositePoints reports whether the gauge's feature has a two-point size.
 func (g *checker) hasOppositePoints() bool {
 	return g.measure == width || g.measure == diameter && g.features[0].arcDeg > 180
+}
+
+// judgesTwoPoint reports whether the limits apply to the two-point sizes. They do unless the recipe declines them.
+func (g *checker) judgesTwoPoint() bool { return g.hasOppositePoints() && !g.declinesTwoPoint }
+
+// measureTwoPoint records the two-point sizes of the edges in m. Without two_point_px, it records none if the edges have
+// too few opposite points.
+func (g *checker) measureTwoPoint(tool *scanner, region inspection.Region, m *measurement) {
+	edges := slices.Clone(m.fitted)
+	for i, f := range g.features {
+		if !f.isTraced {
+			edges[i] = f.follow(tool, f.area(region), m.found[i], *edges[i])
+		}
+	}
+	sizes := g.features[0].twoPointSizes(edges[0], edges[len(edges)-1])
+	if window := cmp.Or(g.twoPointPx, sizes.defaultWindow()); window > 0 {
+		m.twoPoint, m.twoPointRefusal = sizes.medianFiltered(window)
+	}
+}
+
+// defaultWindow returns the length of the median filter that suits a sorted track, or 0 if the track is too short.
+func (t track) defaultWindow() float64 {
+	// A twelfth of the track is 15 degrees of a circle. A median over that angle hides only 1 % of an ovality.
+	const share, shortestPx, longestPx = 1.0 / 12, 20, 60
+	window := math.Floor(min(max(share*t.extent(), shortestPx), longestPx, t.extent()/4))
+	if window < pitchPx {
+		return 0
+	}
+	return window
 }
 
 func (g *checker) parseTwoPoint(s recipe.Settings) {

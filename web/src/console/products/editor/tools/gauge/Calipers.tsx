@@ -197,19 +197,21 @@ function BurrChoice({ path, follow }: ToolFormProps) {
 function TwoPoint({ path }: { path: Path }) {
   const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
-  const isOn = typeof valueAt(recipe, path) === 'number'
+  const isOn = valueAt(recipe, path) !== 'none'
   return (
     <div className="pair">
       <Field label={text.judgedSize}>
         <select
           value={isOn ? 'two_point' : 'fitted'}
-          onChange={() => changeText((yaml) => setValue(yaml, path, isOn ? 'none' : 20))}
+          onChange={() =>
+            changeText((yaml) => (isOn ? setValue(yaml, path, 'none') : removeValue(yaml, path)))
+          }
         >
           <option value="two_point">{text.twoPoint}</option>
           <option value="fitted">{text.fitted}</option>
         </select>
       </Field>
-      {isOn && <NumberSetting label={text.medianLength} path={path} required />}
+      {isOn && <NumberSetting label={text.medianLength} path={path} placeholder={text.automatic} />}
     </div>
   )
 }
