@@ -63,7 +63,7 @@ func TestArcWithoutOppositePointsIsJudgedByItsFittedSize(t *testing.T) {
 
 // In light from the side, a rim fades where the belt is as dark as the part. The calipers then see only the part's hub.
 func TestFadingEdgeIsNotContinuedOnAnotherEdge(t *testing.T) {
-	light := func(x, _ float64) float64 { return min(max(2*x-50, -110), 0) }
+	light := func(x, _ float64) float64 { return min(max(2*x-178, -110), 0) }
 	f := scene(light, layer{round(45), 85}, layer{round(25), 0})
 	const keys = "measure: diameter, object: dark, unit: px, nominal: 90, tolerance: 2, caliper: {pick: first, min_agreement: 40}"
 	got := f.Judge(t, sceneRegion, gaugeOf(keys))
