@@ -261,6 +261,7 @@ func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"product", f.Product},
 		{"recipe", f.Recipe},
 		{"captured_at", Micros(f.CapturedAt)},
+		{"max_age", (f.Capture.Age + f.Capture.Uncertainty).Microseconds()},
 		{"encoder", f.Encoder},
 		{"sensor", f.Sensor},
 		{"camera_serial", f.CameraSerial},

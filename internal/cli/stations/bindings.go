@@ -103,9 +103,14 @@ func printBindings(a *cli.App, all []*assayv1.Binding, ifNone string) error {
 		fmt.Fprintln(a.Out, ifNone)
 		return nil
 	}
-	return a.PrintTable("RECIPE\tTOOL\tCAMERA\tVIEW\tORIGIN\tBY", func(w io.Writer) {
+	return a.PrintTable("RECIPE\tTOOL\tCAMERA\tVIEW\tORIGIN\tBY\tERROR\tIMAGE TAKEN", func(w io.Writer) {
 		for _, b := range all {
-			printRow(w, b.GetRecipe(), b.GetTool(), b.GetCamera(), b.GetView(), b.GetOrigin(), b.GetBy())
+			var errs []string
+			for _, r := range b.GetReadings() {
+				errs = append(errs, fmt.Sprintf("%s %+.3g", r.GetRegion(), r.GetMeasured()-r.GetTrueValue()))
+			}
+			printRow(w, b.GetRecipe(), b.GetTool(), b.GetCamera(), b.GetView(), b.GetOrigin(), b.GetBy(),
+				strings.Join(errs, ", "), cli.FormatTimestamp(b.GetImageTaken()))
 		}
 	})
 }

@@ -225,6 +225,9 @@ func (s *Service) warnings(context.Context) (warnings []inspection.Problem) {
 }
 
 func (b binding) message(recipe string) *assayv1.Binding {
+	readings := proto.MapSlice(b.Readings, func(r reading) *assayv1.KnownPartReading {
+		return &assayv1.KnownPartReading{Region: r.Region, Measured: r.Measured, TrueValue: r.Truth}
+	})
 	return &assayv1.Binding{
 		Recipe: recipe,
 		Tool:   b.toolName(),
@@ -233,5 +236,8 @@ func (b binding) message(recipe string) *assayv1.Binding {
 		Origin: string(b.Origin),
 		By:     b.By,
 		At:     proto.FromTime(b.At),
+
+		ImageTaken: proto.FromTime(b.Taken),
+		Readings:   readings,
 	}
 }

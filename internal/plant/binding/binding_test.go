@@ -2,6 +2,7 @@ package binding
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -50,6 +51,7 @@ type testNode struct {
 	product string // the name of the recipe
 	serial  string // the serial number that each camera reports
 	seq     uint64
+	shown   *inspection.Result // shown replaces the result of the known part, unless it is nil.
 }
 
 func newNode(t testing.TB) *testNode {
@@ -176,7 +178,7 @@ func (n *testNode) show(camera string, offBy float64) error {
 	) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error) {
 		return j, job.Recipe, job.Frame.Optics(), nil
 	}
-	result := &inspection.Result{Frame: job.Frame, Received: n.store.WallClock()}
+	result := cmp.Or(n.shown, &inspection.Result{Frame: job.Frame, Received: n.store.WallClock()})
 	truth := map[string]float64{toolRegions(job.Recipe, n.view)[0].Name: 24}
 	_, err := n.confirm(n.t.Context(), rejudge, result, truth, "Li")
 	return err

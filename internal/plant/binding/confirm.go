@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -41,7 +42,11 @@ func (s *Service) confirm(
 	if err := s.plant.Sync(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.checkImage(result); err != nil {
+	taken, err := s.earliestCapture(ctx, result)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkImage(result, taken); err != nil {
 		return nil, err
 	}
 	j, r, optics, err := rejudge(ctx, result.Frame.Recipe, result.ID)
@@ -64,14 +69,17 @@ func (s *Service) confirm(
 				inspection.ErrInvalid, r.Name, region)
 		}
 	}
-	notes := []string{"the known part of result " + string(result.ID)}
+	notes := []string{knownPartReason + string(result.ID)}
 	for _, t := range s.waiting(r, &result.Frame, optics) {
-		measured, err := t.checkKnownPart(&j, truth)
+		readings, err := t.checkKnownPart(&j, truth)
 		if err != nil {
 			return nil, err
 		}
-		notes = append(notes, measured...)
-		b := binding{subject: t.subject, Origin: byKnownPart, By: by, At: s.now()}
+		for _, known := range readings {
+			notes = append(notes, known.note(t.constants.Proof.Value))
+		}
+		b := binding{subject: t.subject, Origin: byKnownPart, By: by, At: s.now(), Readings: readings}
+		b.Taken = taken.UTC().Truncate(time.Second)
 		b.Serial = cmp.Or(result.Frame.CameraSerial, t.binding.Serial)
 		confirmed = append(confirmed, b)
 	}
@@ -122,8 +130,9 @@ func isFromCamera(r *inspection.Result) bool {
 }
 
 // checkImage checks that r's image can be used to confirm that a tool works with a camera. The image must be recent,
-// and neither simulated nor a repeat from a frozen camera.
-func (s *Service) checkImage(r *inspection.Result) error {
+// and neither simulated nor a repeat from a frozen camera. Its age counts from `taken`, because an old file or a spooled
+// image may have arrived just now.
+func (s *Service) checkImage(r *inspection.Result, taken time.Time) error {
 	s.lock()
 	marks := s.period.Marks
 	s.mu.Unlock()
@@ -133,22 +142,22 @@ func (s *Service) checkImage(r *inspection.Result) error {
 		return refused("the image is a simulated one: %s", remedy)
 	case r.Frozen():
 		return refused("the image equals the camera's previous one: %s", remedy)
-	case marks.Follow(r):
+	case marks.Follow(r), taken.UnixMicro() < marks.Accepted:
 		return refused("the image is older than the restore: %s", remedy)
-	case r.Received.Before(s.calibrations.LastMove(r.Frame.Optics().Camera).At):
+	case taken.Before(s.calibrations.LastMove(r.Frame.Optics().Camera).At):
 		return refused("the image is older than the camera's calibration: %s", remedy)
-	case s.store.WallClock().Sub(r.Received) > maxImageAge:
-		return refused("the image is more than %.0f hours old: %s", maxImageAge.Hours(), remedy)
+	case s.store.WallClock().Sub(taken) > maxImageAge:
+		return refused("the image may be more than %.0f hours old: %s, or set the camera's clock if the image is new",
+			maxImageAge.Hours(), remedy)
 	}
 	return nil
 }
 
 // checkKnownPart checks a tool's judgement of a good part whose true measurements are known. The tool must both pass
 // the part and measure it accurately. Passing alone is not enough: a camera that reads 1 % too small would later pass a
-// part that is 1 % too large. The returned notes are for the audit log.
-func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]float64) (notes []string, _ error) {
+// part that is 1 % too large.
+func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]float64) (all []reading, _ error) {
 	const remedy = "check the part. If it is right, this camera needs its own calibration, master or recipe"
-	const rounding = 1e-9
 	tool := t.subject.Tool
 	proof := t.constants.Proof
 	switch {
@@ -166,22 +175,22 @@ func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]floa
 			want = 0
 		}
 		if v := valueOf(g, proof.Value); v.Number != nil && (isStated || !proof.Stated) {
-			note := fmt.Sprintf("region %s measures %s %g for a true %g", g.Name, v.Name, *v.Number, want)
-			within := proof.AllowedError(*v.Number, want)
-			if !(math.Abs(*v.Number-want) <= within+rounding) {
-				return nil, refused("%s, and may be off by %.3g at most: %s", note, within, remedy)
+			known := reading{Region: g.Name, Measured: *v.Number, Truth: want}
+			if !known.meets(proof) {
+				return nil, refused("%s, and may be off by %.3g at most: %s",
+					known.note(v.Name), proof.AllowedError(known.Measured, want), remedy)
 			}
-			notes = append(notes, note)
+			all = append(all, known)
 		}
 		if g.Verdict != inspection.Pass {
 			return nil, refused("the part does not pass in region %s (%s): %s", g.Name, j.Detail, remedy)
 		}
 	}
-	if proof.Value != "" && len(notes) == 0 {
+	if proof.Value != "" && len(all) == 0 {
 		return nil, fmt.Errorf("%w: tool %s needs the true %s: state it for one of the tool's regions",
 			inspection.ErrInvalid, t.subject.toolName(), proof.Value)
 	}
-	return notes, nil
+	return all, nil
 }
 
 // valueOf returns a region's value by its name, or the zero value.

@@ -67,6 +67,10 @@ func (g guard) Inspect(ctx context.Context, job inspection.Job) (inspection.Judg
 // often does not know that a call counts as a camera of its own, so it is told all its choices.
 func (s *Service) explain(r *inspection.Recipe, key inspection.FrameKey, t toolState) string {
 	why := explanations[t.cause]
+	if known, proof := t.inaccurate, t.constants.Proof; t.cause == errorTooLarge {
+		return fmt.Sprintf("%s (the error was %.3g, and may be %.3g at most)",
+			why, known.absoluteError(), proof.AllowedError(known.Measured, known.Truth))
+	}
 	if !key.IsCall() || t.cause != otherCamera && t.cause != fromFile {
 		return why
 	}

@@ -63,6 +63,12 @@ type binding struct {
 	At     time.Time `json:"at"`
 	// Serial is the first serial number that the camera has reported for this binding, or "".
 	Serial string `json:"serial,omitempty"`
+	// Taken is the earliest time at which the known part's image can have been taken. It is zero for any other origin,
+	// and in a confirmation from before Assay 0.7.0.
+	Taken time.Time `json:"taken,omitzero"`
+	// Readings are what the camera has measured on the known part. The binding counts only while the tool's tolerance
+	// allows their errors.
+	Readings []reading `json:"readings,omitempty"`
 
 	// recipe is the recipe revision for which this node created the binding. It is nil in a binding that was read from
 	// the database.
@@ -96,6 +102,7 @@ const (
 	fromFile        cause = "from_file"
 	replaced        cause = "camera_replaced"
 	moved           cause = "camera_moved"
+	errorTooLarge   cause = "error_too_large"
 	edited          cause = "edited"
 	imported        cause = "imported"
 	opticsChanged   cause = "optics_changed"
@@ -119,6 +126,8 @@ var explanations = map[cause]string{
 	imported:        "it was set with another camera, at the plant that it was imported from: " + howToConfirm,
 	opticsChanged:   "the camera's calibration or sensor region has changed: " + howToConfirm,
 	settingsChanged: "the recipe's exposure, gain or user set has changed: " + howToConfirm,
+	errorTooLarge: "the camera has measured its known part with a larger error than the present tolerance allows: " +
+		"adjust or calibrate the camera, " + howToConfirm,
 	restored: "a backup was restored, and the camera may have been moved or calibrated since that backup: " +
 		howToConfirm,
 	noCalibration: "the camera lacks the calibration that the recipe names: calibrate the camera under that name",

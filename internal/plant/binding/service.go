@@ -73,6 +73,8 @@ type toolState struct {
 	cause      cause // cause is why a person must confirm the tool, or "" if no confirmation is needed.
 	bound      bool
 	binding    binding // binding is set if bound is true.
+	// inaccurate is the reading that the tolerance does not allow, if the cause is errorTooLarge.
+	inaccurate reading
 	// contested is true if this node has accepted the camera as the recipe's first user, but has not saved that to the
 	// database yet. Until it has, another node may accept a different camera as the first.
 	contested bool
@@ -144,7 +146,18 @@ func (s *Service) storedLedger(name string) ledger {
 	return l
 }
 
-func (s *Service) decode(r inspection.ConfigRevision) (l ledger) {
+// decode returns the bindings in a revision, each with its readings.
+func (s *Service) decode(r inspection.ConfigRevision) ledger {
+	l := s.unmarshal(r)
+	for i, b := range l {
+		if b.Origin == byKnownPart && b.Taken.IsZero() && b.Readings == nil {
+			l[i].Readings = s.recoverReadings(b)
+		}
+	}
+	return l
+}
+
+func (s *Service) unmarshal(r inspection.ConfigRevision) (l ledger) {
 	if err := json.Unmarshal(r.Body, &l); err != nil && r.Number != 0 {
 		s.log.Error("the bindings of a recipe cannot be read", "recipe", r.Name, "error", err)
 	}
@@ -205,6 +218,10 @@ func (s *Service) assessWith(
 			t.cause = c.objection(named, t.constants, t.provenance)
 		case b.Origin == byUpgrade && b.Values != "":
 			t.cause = upgraded
+		}
+		if r, isInaccurate := c.ledger.inaccuracy(named, *t); isInaccurate && t.cause == "" {
+			t.cause = errorTooLarge
+			t.inaccurate = r
 		}
 	}
 	return states

@@ -98,3 +98,13 @@ func readLastUses(ctx context.Context, q store.Querier, from string, args ...any
 		SELECT max(n) FROM (SELECT n, recipe = $1 AS of_recipe, simulated, %[1]s FROM %[2]s) used
 		WHERE of_recipe AND (simulated = 0 OR effective_reason = 'SETUP') GROUP BY %[1]s)`, group, from), args...)
 }
+
+// earliestCapture returns the earliest time at which a result's image can have been taken, by the node's clock.
+func (s *Service) earliestCapture(ctx context.Context, r *inspection.Result) (time.Time, error) {
+	query := store.SelectValues[int64]("SELECT max_age FROM results WHERE n = $1", r.Number)
+	micros, err := store.ReadFirst(ctx, s.store.DB().Queries, query)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read the age of result %s: %w", r.ID, err)
+	}
+	return r.Received.Add(-time.Duration(micros) * time.Microsecond), nil
+}
