@@ -32,6 +32,12 @@ type CropSpec struct {
 	Size []int `yaml:"size,omitempty,flow"`
 	// The margin around an object, which `size` includes. Values: px.
 	MarginPx float64 `yaml:"margin_px,omitempty"`
+	// The template with which the part was located. Values: the first 16 digits of the file's SHA-256. Default: unknown.
+	Template string `yaml:"template,omitempty"`
+	// The mask that the recipe had. Values: `none`, or a digest of the mask's outline and margin. Default: unknown.
+	Mask string `yaml:"mask,omitempty"`
+	// Whether the crop reached beyond that mask.
+	Masked bool `yaml:"masked,omitempty"`
 }
 
 // CropsIn returns the distinct crops that recipe r gives to the named model. The crop of a located part without regions
@@ -53,7 +59,15 @@ func CropsIn(r *inspection.Recipe, model string) (crops []CropSpec) {
 		switch {
 		case g.Tool == "" || r.Tools[g.Tool].Model.Name != model:
 		case g.Each == nil:
-			add(CropSpec{Locating: align.String()}, inspection.Size{Width: g.Rect().Dx(), Height: g.Rect().Dy()})
+			c := CropSpec{Locating: align.String()}
+			size := inspection.Size{Width: g.Rect().Dx(), Height: g.Rect().Dy()}
+			if align == inspection.AlignNone { // Such a template only serves for drawing the regions.
+				add(c, size)
+				continue
+			}
+			for _, key := range templateKeys(r.Reference, g.View) {
+				add(c.withReference(r.Reference, key, g.Rect()), size)
+			}
 		case g.Each.Upright:
 			add(CropSpec{Locating: locatingUprightObjects, MarginPx: g.Each.MarginPx}, g.Each.Size)
 		default:
@@ -63,36 +77,28 @@ func CropsIn(r *inspection.Recipe, model string) (crops []CropSpec) {
 	if len(r.Tools) > 0 || r.Model.Name != model {
 		return crops
 	}
-	if !align.Locates() { // A translation moves only regions, and leaves a whole image as it is.
-		align = inspection.AlignNone
+	if align.Locates() {
+		for _, key := range slices.Sorted(maps.Keys(r.Reference.Templates)) {
+			header, _, _ := image.DecodeConfig(bytes.NewReader(r.Reference.Templates[key].Data))
+			c := CropSpec{Locating: align.String()}.withReference(r.Reference, key, image.Rectangle{})
+			add(c, inspection.Size{Width: header.Width, Height: header.Height})
+		}
+		return crops
 	}
-	for _, size := range wholeCropSizes(r) {
-		add(CropSpec{Locating: align.String()}, size)
+	whole := CropSpec{Locating: inspection.AlignNone.String()} // A translation moves only regions.
+	for _, view := range slices.Sorted(maps.Keys(r.Image.Size)) {
+		add(whole, r.Image.Size[view])
+	}
+	if len(r.Image.Size) == 0 {
+		add(whole, inspection.Size{})
 	}
 	return crops
 }
 
-// wholeCropSizes returns the sizes of what a recipe without tools gives to its model. An unknown size is zero.
-func wholeCropSizes(r *inspection.Recipe) (sizes []inspection.Size) {
-	if r.Reference.Align.Locates() {
-		for _, key := range slices.Sorted(maps.Keys(r.Reference.Templates)) {
-			header, _, _ := image.DecodeConfig(bytes.NewReader(r.Reference.Templates[key].Data))
-			sizes = append(sizes, inspection.Size{Width: header.Width, Height: header.Height})
-		}
-	} else {
-		for _, view := range slices.Sorted(maps.Keys(r.Image.Size)) {
-			sizes = append(sizes, r.Image.Size[view])
-		}
-	}
-	if sizes == nil {
-		return []inspection.Size{{}}
-	}
-	return sizes
-}
-
 // Equal reports whether two crops state the same facts.
 func (c CropSpec) Equal(other CropSpec) bool {
-	return c.Locating == other.Locating && slices.Equal(c.Size, other.Size) && c.MarginPx == other.MarginPx
+	return c.Locating == other.Locating && slices.Equal(c.Size, other.Size) && c.MarginPx == other.MarginPx &&
+		c.Template == other.Template && c.Mask == other.Mask && c.Masked == other.Masked
 }
 
 // LocatesLike reports whether a model that has learned crop c finds the part in the same pose in the given crop.
@@ -100,9 +106,15 @@ func (c CropSpec) LocatesLike(given CropSpec) bool {
 	return c.Locating == "" || c.Locating == given.Locating
 }
 
-// Suits reports whether a model that has learned crop c can judge the given crop. It can if both are located in the
-// same way, and if each side lies within 10 % of the learned one. What either crop leaves unknown is not compared.
+// Suits reports whether a model that has learned crop c can judge the given crop. It can if both have the same shape,
+// template and mask. What either crop leaves unknown is not compared.
 func (c CropSpec) Suits(given CropSpec) bool {
+	return c.HasShapeOf(given) && c.HasTemplateOf(given) && c.HasMaskOf(given)
+}
+
+// HasShapeOf reports whether the given crop is located like the learned crop c, and whether each of its sides lies
+// within 10 % of the learned one.
+func (c CropSpec) HasShapeOf(given CropSpec) bool {
 	if !c.LocatesLike(given) {
 		return false
 	}

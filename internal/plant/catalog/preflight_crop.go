@@ -71,6 +71,17 @@ func (c *Catalog) otherCrops(ctx context.Context, e draft.Effect) (all []inspect
 
 // otherCrop says how the given crop differs from those that a model has learned.
 func otherCrop(ref inspection.ModelRef, taught []models.CropSpec, given models.CropSpec) inspection.Problem {
+	alike := slices.DeleteFunc(slices.Clone(taught), func(c models.CropSpec) bool { return !c.HasShapeOf(given) })
+	if slices.ContainsFunc(alike, given.HasTemplateOf) {
+		return inspection.Problemf("GATE_OTHER_MASK",
+			"would show %s another part of the image than that model was taught with, so the model would stop good "+
+				"parts or miss defects (see reference.mask and reference.mask_margin_px)", ref.Label())
+	}
+	if len(alike) > 0 {
+		return inspection.Problemf("GATE_OTHER_TEMPLATE",
+			"would locate the part for %s with another template than that model was taught with, so the model "+
+				"would see the part in another pose, and would stop good parts", ref.Label())
+	}
 	at := slices.IndexFunc(taught, func(c models.CropSpec) bool { return c.LocatesLike(given) })
 	if at < 0 {
 		return inspection.Problemf("GATE_OTHER_LOCATING",
@@ -133,8 +144,8 @@ func (c *Catalog) givenInput(ctx context.Context, r *inspection.Recipe, model st
 }
 
 // taughtInput returns what a model version has learned from. A manifest of Assay 0.5.0 records no crops, and that of a
-// classifier no background either, so such a version takes them from the recipe with which it was released. The history
-// of the named recipe is searched first.
+// classifier no background either, and one of 0.6.0 records no template and no mask. Such a version takes what it lacks
+// from the recipe with which it was released. The history of the named recipe is searched first.
 func (c *Catalog) taughtInput(ctx context.Context, name string, ref inspection.ModelRef) (in modelInput, _ error) {
 	m, err := c.obtained(ctx, ref)
 	if err != nil {
@@ -142,7 +153,8 @@ func (c *Catalog) taughtInput(ctx context.Context, name string, ref inspection.M
 	}
 	training := m.Manifest.Training
 	in = modelInput{background: training.Background, crops: training.Crops}
-	if in.background != "" && len(in.crops) > 0 || len(m.TrainingImages()) == 0 {
+	hasCrops := len(in.crops) > 0 && !slices.ContainsFunc(in.crops, models.CropSpec.LacksReference)
+	if in.background != "" && hasCrops || len(m.TrainingImages()) == 0 {
 		return in, nil
 	}
 	sizeOnly := models.CropSpec{Size: training.FrameSize}
@@ -161,9 +173,29 @@ func (c *Catalog) taughtInput(ctx context.Context, name string, ref inspection.M
 	}
 	if len(in.crops) == 0 {
 		in.crops = released.crops
+	} else {
+		in.crops = withReferences(in.crops, released.crops)
 	}
 	in.background = cmp.Or(in.background, released.background)
 	return in, err
+}
+
+// withReferences completes each learned crop that lacks its template and mask with those of the released crops that
+// have the same shape.
+func withReferences(learned, released []models.CropSpec) (complete []models.CropSpec) {
+	for _, crop := range learned {
+		before := len(complete)
+		for _, other := range released {
+			if crop.LacksReference() && crop.HasShapeOf(other) {
+				other.Size = crop.Size
+				complete = append(complete, other)
+			}
+		}
+		if len(complete) == before {
+			complete = append(complete, crop)
+		}
+	}
+	return complete
 }
 
 // releasedWith returns the recipe's revision that was released with a model version, or nil if the recipe has never used
