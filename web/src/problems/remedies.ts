@@ -108,6 +108,8 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_OTHER_CROP: 'checks',
   GATE_OTHER_MARGIN: 'checks',
   GATE_OTHER_LOCATING: 'checks',
+  GATE_OTHER_TEMPLATE: 'checks',
+  GATE_OTHER_MASK: 'checks',
   GATE_BLIND_MODEL: 'checks',
   GATE_DROPS_TEST_SETS: 'checks',
   GATE_NO_IDENTITY: 'access',

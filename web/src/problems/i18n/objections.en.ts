@@ -66,6 +66,10 @@ export const objections = {
     `Version ${p.version} of the model ${p.model} was taught with a narrower margin around each object, and would stop good parts. Teach it again, or go back to the earlier margin.`,
   GATE_OTHER_LOCATING: (p: Params) =>
     `The part would be located in another way than when version ${p.version} of the model ${p.model} was taught, so the model would stop good parts. Teach it again, or locate the part as before.`,
+  GATE_OTHER_TEMPLATE: (p: Params) =>
+    `Version ${p.version} of the model ${p.model} was taught with another template, so it would see the part in another pose, and would stop good parts. Teach it again, or go back to the earlier template.`,
+  GATE_OTHER_MASK: (p: Params) =>
+    `Version ${p.version} of the model ${p.model} was taught with another outline of the part, so it would stop good parts or miss defects. Teach it again, or go back to the earlier outline and margin.`,
   GATE_OUTDATED_TOOL: (p: Params) =>
     `The check ${p.tool} comes from an earlier version of Assay, so no part would pass. Remove the check, and add it again.`,
   GATE_BLIND_MODEL: (p: Params) =>

@@ -54,6 +54,10 @@ export const objections: typeof en = {
     `模型 ${p.model} 的版本 ${p.version} 示教时每个物体周围的边距更窄，良品将被拦下。请重新示教，或恢复原来的边距。`,
   GATE_OTHER_LOCATING: (p) =>
     `工件的定位方式与模型 ${p.model} 的版本 ${p.version} 示教时不同，良品将被拦下。请重新示教，或恢复原来的定位方式。`,
+  GATE_OTHER_TEMPLATE: (p) =>
+    `模型 ${p.model} 的版本 ${p.version} 是用另一个模板示教的，现在看到的工件位姿会不同，良品将被拦下。请重新示教，或恢复原来的模板。`,
+  GATE_OTHER_MASK: (p) =>
+    `模型 ${p.model} 的版本 ${p.version} 示教时的工件轮廓不同，可能拦下良品或漏掉缺陷。请重新示教，或恢复原来的轮廓和边距。`,
   GATE_OUTDATED_TOOL: (p) =>
     `检查项 ${p.tool} 来自 Assay 的早期版本，因此没有工件能通过。请删除该检查项，然后重新添加。`,
   GATE_BLIND_MODEL: (p) =>

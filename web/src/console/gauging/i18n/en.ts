@@ -55,6 +55,8 @@ export const en = {
       from_file: 'The scale, colour or grey levels were taken from an image file.',
       camera_replaced: 'The camera reports another serial number than before.',
       camera_moved: 'A new calibration has shown that the camera has moved.',
+      error_too_large:
+        'The camera has measured its known part with a larger error than the present tolerance allows. Adjust or calibrate the camera first.',
       edited: 'The scale, colour or grey levels were edited, and several cameras use them.',
       imported: 'The product was imported, so it was set with another camera.',
       settings_changed: 'The product’s exposure, gain or user set has changed.',

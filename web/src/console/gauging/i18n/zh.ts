@@ -50,6 +50,7 @@ export const zh: typeof en = {
       from_file: '比例、颜色或灰度取自图像文件。',
       camera_replaced: '相机报告的序列号与之前不同。',
       camera_moved: '新的标定表明相机已被移动。',
+      error_too_large: '相机测量已知样件的误差超过了当前公差允许的范围。请先调整或标定相机。',
       edited: '比例、颜色或灰度已被修改，且有多台相机在使用。',
       imported: '此产品是导入的，由另一台相机设置。',
       settings_changed: '产品的曝光、增益或用户设置组已改变。',
