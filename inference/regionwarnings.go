@@ -11,6 +11,7 @@ import (
 // RegionWarnings returns warnings about what model m cannot see in the regions of the named tool of recipe r. They are
 // no errors, because a stored recipe must still run.
 func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warnings []inspection.Problem) {
+	seen := SeenPercents(r, tool, m)
 	for _, g := range r.Regions {
 		if tool == "" || g.Tool != tool {
 			continue
@@ -24,9 +25,7 @@ func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warning
 			}
 			continue
 		}
-		// A few pixels at the rim get lost in rounding, and are not worth a warning.
-		const leastPercent = 98
-		if percent := int(math.Round(100 * seenShare(g, &m.Manifest))); percent < leastPercent {
+		if percent, isPartlySeen := seen[g.Name]; isPartlySeen {
 			const format = "recipe %s: model %s sees only the middle %d %% of region %s, so it finds no defect in the " +
 				"rest: draw the region in the shape of the model's input, or use a version of the model that does not crop"
 			p := inspection.Problemf("REGION_PARTLY_SEEN", format, r.Name, m.Ref.Label(), percent, g.Name)
@@ -35,6 +34,22 @@ func RegionWarnings(r *inspection.Recipe, tool string, m *models.Model) (warning
 		}
 	}
 	return warnings
+}
+
+// SeenPercents returns how many percent of each fixed region of the named tool model m inspects, by the region's name.
+// It omits the regions that the model sees whole.
+func SeenPercents(r *inspection.Recipe, tool string, m *models.Model) map[string]int {
+	const leastPercent = 98 // A few pixels at the rim get lost in rounding.
+	seen := map[string]int{}
+	for _, g := range r.Regions {
+		if tool == "" || g.Tool != tool || g.Each != nil {
+			continue
+		}
+		if percent := int(math.Round(100 * seenShare(g, &m.Manifest))); percent < leastPercent {
+			seen[g.Name] = percent
+		}
+	}
+	return seen
 }
 
 // seenShare returns the share of a fixed region's area that a model inspects. Either the preprocessing or the graph may

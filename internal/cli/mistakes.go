@@ -66,9 +66,9 @@ func FormatMistakes(before, now *assayv1.Mistakes) string {
 	return line
 }
 
-// PrintTradeOff prints what a person needs to decide on a draft that newly misses bad images. For each such recipe, that
-// is the mistakes before and after the draft, and the images that --accept can name. It prints nothing if the gate has
-// no such objection.
+// PrintTradeOff prints what a person needs to decide on a draft whose objections can be accepted. For each such recipe,
+// that is the mistakes before and after the draft, and the images that --accept can name. It prints nothing if the gate
+// has no such objection.
 func PrintTradeOff(
 	ctx context.Context,
 	out io.Writer,
@@ -80,7 +80,7 @@ func PrintTradeOff(
 	defer cancel()
 	recipe := ""
 	for _, o := range objections {
-		if len(o.GetItems()) == 0 || o.GetByRule() {
+		if len(o.GetItems()) == 0 && o.GetConsent() == "" || o.GetByRule() {
 			continue
 		}
 		if o.GetRecipe() != recipe {
@@ -111,3 +111,7 @@ func testedMistakes(ctx context.Context, conn grpc.ClientConnInterface, recipe, 
 		}
 	}
 }
+
+// AcceptHelp is the help text of the flag --accept.
+const AcceptHelp = "accept one objection of the gate: `WHAT` is a newly missed bad image, given by its name or id, " +
+	"or else false-calls, forgotten-images or thresholds; repeat the flag for each"

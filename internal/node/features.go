@@ -83,7 +83,9 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		trials.Close()
 		return nil
 	})
-	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner))
+	n.catalog.SetGate(
+		release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels{n.models.Repository()}),
+	)
 	n.catalog.SetRejectNotes(learner.RejectNotes)
 
 	n.features = []api.Feature{

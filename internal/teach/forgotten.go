@@ -2,6 +2,7 @@ package teach
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,44 +12,69 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// forgottenDefects returns an objection for each model that e replaces with a version which has lost bad images. These
-// are the bad images that the active version has learned, that the collection lacks, and that nobody has withdrawn, as
-// after a restore of the database. The gate's replay cannot notice that loss, because it tests only on the collection.
-func (s *Service) forgottenDefects(ctx context.Context, e draft.Effect) (problems []inspection.Problem, _ error) {
-	for _, ref := range e.Draft.Model.Members() {
-		active := e.Active.Model.Members()
-		at := slices.IndexFunc(active, func(a inspection.ModelRef) bool { return a.Name == ref.Name })
-		// An earlier version is expected to know less, and going back to it must stay quick.
-		if at < 0 || active[at] == ref || s.wasActive(ref) {
-			continue
+// Forgotten returns an objection for each model that e replaces with one which has lost images. These are the images
+// that the active version has learned, that the collection lacks, and that nobody has withdrawn, as after an import or a
+// restore of the database. The gate's replay cannot notice that loss, because it tests only on the collection. The
+// errors are those of the database.
+func (s *Service) Forgotten(ctx context.Context, e draft.Effect) (problems []inspection.Problem, _ error) {
+	for _, active := range e.Active.Model.Members() {
+		old, err := s.deps.Models.Get(active.Name, active.Version)
+		next := s.successors(e, active)
+		if err != nil || len(next) == 0 {
+			continue // An active version whose files are gone must not block its replacement.
 		}
-		old, errOld := s.deps.Models.Get(ref.Name, active[at].Version)
-		next, errNext := s.deps.Models.Get(ref.Name, ref.Version)
-		if errOld != nil || errNext != nil {
-			continue // The release itself reports a model that is missing.
-		}
-		lost, err := s.lostDefects(ctx, old, next, append([]string{e.Draft.Recipe.Name}, e.Replaces...))
+		lost, err := s.lostImages(ctx, old, next, append([]string{e.Draft.Recipe.Name}, e.Replaces...))
 		if err != nil {
 			return nil, err
 		}
 		if len(lost) > 0 {
-			p := inspection.Problemf("GATE_FORGETS_DEFECTS", "would get model %s, which lacks bad images that the "+
-				"active version has learned. They are missing from the collection, although nobody has withdrawn them, "+
-				"so decide these parts again or add their images, and teach again: %s", ref.Label(), abbreviatedList(lost))
-			problems = append(problems, p.With("count", len(lost)).With("images", abbreviatedList(lost)))
+			problems = append(problems, describeLoss(next[0].Ref, lost))
 		}
 	}
 	return problems, nil
 }
 
-// lostDefects names the bad training images of `old` that neither `next` nor the recipes' collection has, unless
-// somebody has withdrawn them.
-func (s *Service) lostDefects(ctx context.Context, old, next *models.Model, recipes []string) ([]string, error) {
-	lost := slices.DeleteFunc(slices.Clone(old.TrainingImages()), func(im models.TrainingImage) bool {
-		return !im.Defective() || slices.ContainsFunc(next.TrainingImages(), func(other models.TrainingImage) bool {
-			return other.Defective() && slices.Equal(TrainingKeys(other), TrainingKeys(im))
-		})
-	})
+// successors returns the models with which e replaces an active one. That is another version of the same model, or else
+// the taught models that e adds in its place.
+func (s *Service) successors(e draft.Effect, active inspection.ModelRef) (next []*models.Model) {
+	isKept := slices.ContainsFunc(
+		e.Draft.Model.Members(),
+		func(m inspection.ModelRef) bool { return m.Name == active.Name },
+	)
+	for _, ref := range e.Draft.Model.Members() {
+		m, err := s.deps.Models.Get(ref.Name, ref.Version)
+		// An earlier version is expected to know less, and going back to it must stay quick.
+		if err != nil || slices.Contains(e.Active.Model.Members(), ref) || s.wasActive(ref) {
+			continue
+		}
+		if ref.Name == active.Name || !isKept && len(m.TrainingImages()) > 0 {
+			next = append(next, m)
+		}
+	}
+	return next
+}
+
+func describeLoss(next inspection.ModelRef, lost []models.TrainingImage) inspection.Problem {
+	code, what := inspection.ProblemCode("GATE_FORGETS_IMAGES"), "images"
+	if !slices.ContainsFunc(lost, func(im models.TrainingImage) bool { return !im.Defective() }) {
+		code, what = "GATE_FORGETS_DEFECTS", "bad images"
+	}
+	names := abbreviatedList(imageNames(lost, func(models.TrainingImage) bool { return true }))
+	p := inspection.Problemf(code, "would get model %s, which lacks %s that the active version has learned (%d: %s). "+
+		"They were missing from the collection, although nobody has withdrawn them, so add these images or decide their "+
+		"parts again, and teach again", next.Label(), what, len(lost), names)
+	return p.With("count", len(lost)).With("images", names)
+}
+
+// lostImages returns one training image of `old` for each image that no model in `next` has learned, and that the
+// recipes' collection lacks, unless somebody has withdrawn it.
+func (s *Service) lostImages(
+	ctx context.Context,
+	old *models.Model,
+	next []*models.Model,
+	recipes []string,
+) ([]models.TrainingImage, error) {
+	lost := notLearnedBy(next, old.TrainingImages())
 	if len(lost) == 0 {
 		return nil, nil
 	}
@@ -56,27 +82,79 @@ func (s *Service) lostDefects(ctx context.Context, old, next *models.Model, reci
 	if err != nil {
 		return nil, err
 	}
-	present := map[string]bool{}
+	items := map[string][]inspection.TestItem{}
 	for _, it := range l.items {
-		isLabelled := it.Kind.Truth() == inspection.TruthDefective || len(it.Classes) > 0
-		if isLabelled && it.Image.State != inspection.ImageLost {
-			addKeys(present, imageKeys(it))
+		for _, key := range imageKeys(it) {
+			items[key] = append(items[key], it)
 		}
-	}
-	lost = slices.DeleteFunc(lost, func(im models.TrainingImage) bool {
-		return hasAny(present, TrainingKeys(im)) || l.isWithdrawn(im)
-	})
-	if len(lost) == 0 {
-		return nil, nil
 	}
 	// A person may remove an image while the model is being trained, and the clocks of two nodes may differ.
 	const margin = time.Hour
-	taught, _ := time.Parse(time.RFC3339, old.Manifest.Training.At)
-	withdrawn, err := s.deps.TestSets.WithdrawnSince(ctx, taught.Add(-margin), recipes)
-	return imageNames(lost, func(im models.TrainingImage) bool {
-		// A file's ID is the start of its hash, and a training image has a shorter start of that hash as a key.
-		return !slices.ContainsFunc(withdrawn, func(id string) bool {
-			return slices.ContainsFunc(TrainingKeys(im), func(key string) bool { return strings.HasPrefix(id, key) })
+	withdrawn, err := s.deps.TestSets.WithdrawnSince(ctx, taughtAt(old).Add(-margin), recipes)
+	return slices.DeleteFunc(lost, func(im models.TrainingImage) bool {
+		return l.contradicts(im) || slices.ContainsFunc(TrainingKeys(im), func(key string) bool {
+			if at := slices.IndexFunc(
+				items[key],
+				func(it inspection.TestItem) bool { return standsFor(it, im) },
+			); at >= 0 {
+				// The gate replays a bad image. Any other image is of no use to a model that was taught before it came back.
+				return im.Defective() || !isAddedAfter(items[key][at], next[0])
+			}
+			// A file's ID is the start of its hash, and a training image has a shorter start of that hash as a key.
+			return slices.ContainsFunc(withdrawn, func(id string) bool { return strings.HasPrefix(id, key) })
 		})
 	}), err
+}
+
+// notLearnedBy returns those images that none of the models has learned with the same label. Of the many crops that an
+// image may have, it returns one, which is a bad one if there is any.
+func notLearnedBy(all []*models.Model, images []models.TrainingImage) (rest []models.TrainingImage) {
+	isLearned := map[string]bool{}
+	isLearnedAsBad := map[string]bool{}
+	for _, m := range all {
+		for _, im := range m.TrainingImages() {
+			id := fmt.Sprint(TrainingKeys(im))
+			isLearned[id] = true
+			isLearnedAsBad[id] = isLearnedAsBad[id] || im.Defective()
+		}
+	}
+	index := map[string]int{}
+	for _, im := range images {
+		id := fmt.Sprint(TrainingKeys(im))
+		switch at, isListed := index[id]; {
+		case isLearnedAsBad[id], isLearned[id] && !im.Defective():
+		case !isListed || len(TrainingKeys(im)) == 0: // The images of an old manifest have no keys.
+			index[id] = len(rest)
+			rest = append(rest, im)
+		case im.Defective():
+			rest[at] = im
+		}
+	}
+	return rest
+}
+
+// standsFor reports whether an item still has what a model has learned from its image: the pixels, and a label or the
+// boxes of its parts.
+func standsFor(it inspection.TestItem, im models.TrainingImage) bool {
+	switch {
+	case it.Image.State == inspection.ImageLost:
+		return false
+	case im.PartLabels != "":
+		return it.PartLabels != nil
+	case im.Defective():
+		return it.Kind.Truth() == inspection.TruthDefective || len(it.Classes) > 0
+	}
+	return it.Kind != inspection.TestUndecided || len(it.Classes) > 0
+}
+
+// isAddedAfter reports whether a file joined the collection after a model was taught.
+func isAddedAfter(it inspection.TestItem, m *models.Model) bool {
+	taught := taughtAt(m)
+	return !it.FromProduction() && !taught.IsZero() && it.At.Truncate(time.Second).After(taught)
+}
+
+// taughtAt returns the second in which a model was taught, or the zero time if its manifest does not say.
+func taughtAt(m *models.Model) time.Time {
+	at, _ := time.Parse(time.RFC3339, m.Manifest.Training.At)
+	return at
 }

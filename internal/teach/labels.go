@@ -134,11 +134,7 @@ func (l *labels) contradicts(im models.TrainingImage) bool {
 // Mislabelled returns the reasons why the taught models that e brings must not go into production, although their
 // training went well. Operators go on deciding after the teaching, so the gate asks this at the moment of the release.
 // The errors are those of the database.
-func (s *Service) Mislabelled(ctx context.Context, e draft.Effect) ([]inspection.Problem, error) {
-	problems, err := s.forgottenDefects(ctx, e)
-	if err != nil {
-		return nil, err
-	}
+func (s *Service) Mislabelled(ctx context.Context, e draft.Effect) (problems []inspection.Problem, _ error) {
 	for _, ref := range e.Draft.Model.Members() {
 		m, err := s.deps.Models.Get(ref.Name, ref.Version)
 		if err != nil || !learnsDefects(m) || slices.Contains(e.Active.Model.Members(), ref) {

@@ -1,10 +1,12 @@
 package teach
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
@@ -50,15 +52,9 @@ func (p product) newRules(rejectAt float64, namesClasses bool) (changes []inspec
 			c := inspection.RuleChange{
 				Recipe: name,
 				Class:  key,
-				From:   inspection.Thresholds{ReviewAt: rule.ReviewAt, RejectAt: rule.RejectAt},
-				To:     inspection.Thresholds{ReviewAt: train.ProposedScore, RejectAt: rejectAt},
+				From:   thresholdsOf(rule),
+				To:     thresholdsFor(rule, rejectAt),
 				Widen:  namesClasses && !coversAll && class == unnamedClass,
-			}
-			switch rule.RejectAt {
-			case inspection.NeverReject:
-				c.To.RejectAt = inspection.NeverReject
-			case rule.ReviewAt:
-				c.To.RejectAt = c.To.ReviewAt
 			}
 			if !rule.Ignore {
 				changes = append(changes, c)
@@ -68,9 +64,62 @@ func (p product) newRules(rejectAt float64, namesClasses bool) (changes []inspec
 	return changes
 }
 
-// staleThresholds warns about recipes whose thresholds were tuned for a different model version. This happens when a
-// model is uploaded or rolled back without its recipe. It is only a warning, because an error would prevent rolling
-// back a bad version.
+func thresholdsOf(rule inspection.ClassRule) inspection.Thresholds {
+	return inspection.Thresholds{ReviewAt: rule.ReviewAt, RejectAt: rule.RejectAt}
+}
+
+// thresholdsFor returns the thresholds that a rule gets with a new model version. See ruleChanges.
+func thresholdsFor(rule inspection.ClassRule, rejectAt float64) inspection.Thresholds {
+	switch rule.RejectAt {
+	case inspection.NeverReject:
+		rejectAt = inspection.NeverReject
+	case rule.ReviewAt:
+		rejectAt = train.ProposedScore
+	}
+	return inspection.Thresholds{ReviewAt: train.ProposedScore, RejectAt: rejectAt}
+}
+
+// StaleThresholds returns an objection for each tool to which e gives another taught surface model, while the tool keeps
+// thresholds that teaching would have replaced. Each version scores on its own scale, so they mean something else there.
+func (s *Service) StaleThresholds(e draft.Effect) (problems []inspection.Problem) {
+	now, active := e.Draft.Recipe, e.Active.Recipe
+	for _, tool := range now.ModelTools() {
+		if active == nil || !slices.Contains(active.ModelTools(), tool) {
+			continue
+		}
+		ref, old := now.ModelOf(tool, e.Draft.Model), active.ModelOf(tool, e.Active.Model)
+		m, err := s.deps.Models.Get(ref.Name, ref.Version)
+		if err != nil || ref == old || !isTaughtSurface(m) {
+			continue
+		}
+		rules := now.Tool(tool).Classes
+		for _, class := range slices.Sorted(maps.Keys(rules)) {
+			kept := thresholdsOf(rules[class])
+			was, _ := active.Tool(tool).Rule(class)
+			fitting := thresholdsFor(rules[class], rejectAt(validationOf(m)))
+			if rules[class].Ignore || kept != thresholdsOf(was) || kept == fitting {
+				continue
+			}
+			p := inspection.Problemf("GATE_THRESHOLDS_STALE",
+				"would judge model %s with thresholds that were set for %s (%s), but each version has its own scale, "+
+					"and teaching gives this one %s", ref.Label(), old.Label(), describeThresholds(kept),
+				describeThresholds(fitting))
+			problems = append(problems, p.With("model", ref.Label()).With("active", old.Label()))
+			break
+		}
+	}
+	return problems
+}
+
+func describeThresholds(t inspection.Thresholds) string {
+	if t.RejectAt == inspection.NeverReject {
+		return fmt.Sprintf("review_at %g", t.ReviewAt)
+	}
+	return fmt.Sprintf("review_at %g and reject_at %g", t.ReviewAt, t.RejectAt)
+}
+
+// staleThresholds warns about active recipes whose thresholds were tuned for a different model version. This happens
+// when a model is rolled back without its recipe, or when somebody has accepted the gate's objection.
 func (s *Service) staleThresholds() (warnings []inspection.Problem) {
 	statuses := s.deps.Catalog.Recipes()
 	for _, p := range s.products() {

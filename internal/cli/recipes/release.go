@@ -84,7 +84,9 @@ func releaseCommand(a *cli.App) *cobra.Command {
 			"all. DRAFT is an id from 'assay drafts', a recipe file, or MODEL@VERSION.\n\n" +
 			"The gate blocks a draft that would pass a confirmed defect. The command then prints the misses and\n" +
 			"false calls before and after the draft, and lists the newly missed images. If the gain is worth it,\n" +
-			"name each of them with --accept. If the active revision has a release rule, the draft also needs a\n" +
+			"name each of them with --accept. The gate also blocks a draft whose false calls rise sharply, whose\n" +
+			"model has forgotten images, or whose thresholds belong to another model version. You can accept each\n" +
+			"of these objections on its own. If the active revision has a release rule, the draft also needs a\n" +
 			"report from 'assay replay' that meets the rule, whatever you accept. See\n" +
 			"docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes release 3f9a1c07be42 --reason \"fewer false calls on the new lot\"",
@@ -124,8 +126,7 @@ func releaseCommand(a *cli.App) *cobra.Command {
 	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name (ignored if you use a credential)")
 	flags.StringVar(&req.Reason, "reason", "", cli.ProductReasonHelp)
 	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
-	flags.StringArrayVar(&req.Accept, "accept", nil,
-		"accept that the draft newly misses the bad `IMAGE`, given by its name or id; repeat the flag for each image")
+	flags.StringArrayVar(&req.Accept, "accept", nil, cli.AcceptHelp)
 	return cmd
 }
 

@@ -47,7 +47,7 @@ type check struct {
 	request replay.Request
 	budget  time.Duration // budget is the time that the draft's recipe allows for one frame.
 	// ownRead caches the replay of the recipe's own test set, which is collected from dispositions. It is zero until
-	// the method `rule` or requireSameClasses sets it.
+	// the method `rule` or replayOwn sets it.
 	ownRead replay.Replay
 	done    []replay.Replay // the recipe's completed replays, newest first
 }
@@ -89,6 +89,9 @@ func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 		err := c.effect(ctx, e)
 		if err == nil {
 			err = c.requireValidLabels(ctx, e)
+		}
+		if err == nil {
+			err = c.requireFittingModels(ctx, e)
 		}
 		if err == nil {
 			err = c.nameExclusions(ctx, e)
@@ -173,7 +176,18 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 	if err := c.requireSameClasses(ctx, e, own, items); err != nil {
 		return err
 	}
+	if err := c.limitFalseCalls(ctx, e, own, items); err != nil {
+		return err
+	}
 	return c.confirmedDefects(ctx, own, items, e.Rule)
+}
+
+// replayOwn returns the report on all images of the recipe's own test set. See the method `report` for when it is nil.
+func (c *check) replayOwn(ctx context.Context, own testset.Set) (_ replay.Replay, err error) {
+	if c.ownRead.Report == nil {
+		c.ownRead, err = c.report(ctx, own, "", passesDefects)
+	}
+	return c.ownRead, err
 }
 
 // requireValidLabels blocks a draft whose model has learned an image with a label that no longer holds. A replay cannot
@@ -201,8 +215,8 @@ func (c *check) stoppedCameras(ctx context.Context, e draft.Effect) error {
 	if len(cameras) > 0 {
 		c.stopping = append(c.stopping, e.Draft.Recipe.Name)
 		p := inspection.Problemf("GATE_NEEDS_KNOWN_PART",
-			"would pass no part at %s until a known part confirms its new scale, calibration, camera settings, "+
-				"colour or grey levels there, so have such a part ready", strings.Join(cameras, ", ")).
+			"would pass no part at %s until a known part confirms its new scale, tolerance, calibration, "+
+				"camera settings, colour or grey levels there, so have such a part ready", strings.Join(cameras, ", ")).
 			With("cameras", strings.Join(cameras, ", ")).
 			With("station", path.Dir(cameras[0]))
 		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, p)
@@ -363,7 +377,7 @@ func (c *check) newlyRefused(ctx context.Context, r replay.Replay) (n int, _ err
 		if err != nil {
 			return 0, err
 		}
-		if im.Truth == inspection.TruthDefective && refuses(im.Draft) && !refuses(im.Baseline) {
+		if im.Row(im.Draft).IsRefusedBad() && !im.Row(im.Baseline).IsRefusedBad() {
 			n++
 		}
 	}

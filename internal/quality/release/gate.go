@@ -46,6 +46,8 @@ type Bindings interface {
 type Labels interface {
 	Mislabelled(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
 	UnacceptedWarnings(e draft.Effect) []inspection.Problem
+	Forgotten(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
+	StaleThresholds(e draft.Effect) []inspection.Problem
 }
 
 // Gate decides whether a proposed change to recipes or models may go into production. It is safe for concurrent use.
@@ -56,11 +58,28 @@ type Gate struct {
 	trials   Trials
 	cameras  Cameras
 	labels   Labels
+	models   Models
 }
 
 // New returns a Gate. It starts no goroutines.
-func New(sets TestSets, replays Replays, bindings Bindings, trials Trials, cameras Cameras, labels Labels) *Gate {
-	return &Gate{sets: sets, replays: replays, bindings: bindings, trials: trials, cameras: cameras, labels: labels}
+func New(
+	sets TestSets,
+	replays Replays,
+	bindings Bindings,
+	trials Trials,
+	cameras Cameras,
+	labels Labels,
+	models Models,
+) *Gate {
+	return &Gate{
+		sets:     sets,
+		replays:  replays,
+		bindings: bindings,
+		trials:   trials,
+		cameras:  cameras,
+		labels:   labels,
+		models:   models,
+	}
 }
 
 // wouldStop returns the cameras that could no longer pass parts if the edited recipe in e were released. It returns
@@ -77,7 +96,8 @@ func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) 
 //   - gets new camera settings
 //   - would stop a camera from passing parts
 //   - gets a model that has learned images which it must not learn, or about which teaching has warned
-//   - has confirmed defects or labelled classes on which the change can be tested
+//   - gets a model that has forgotten images, does not fit its thresholds, or sees only a part of a region
+//   - has confirmed defects, good images or labelled classes on which the change can be tested
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil || len(e.Risks)+len(e.BlindModels) > 0 || len(viewsWithNewSettings(e)) > 0 {
@@ -92,8 +112,11 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 		if problems, err := g.labels.Mislabelled(ctx, e); err != nil || len(problems) > 0 {
 			return err == nil, err
 		}
+		if objections, err := g.modelObjections(ctx, e); err != nil || len(objections) > 0 {
+			return err == nil, err
+		}
 		own, items, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
-		if err != nil || own.Defective() > 0 || len(labelledClasses(e, items)) > 0 {
+		if err != nil || own.Defective() > 0 || canRaiseFalseCalls(e, own) || len(labelledClasses(e, items)) > 0 {
 			return err == nil, err
 		}
 	}
@@ -104,7 +127,7 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 // any test set that has no up-to-date report, and waits for the result.
 //
 // req.Override forces the release. Some objections can be overridden only by an admin, and give other callers
-// ErrForbidden. req.Accept lifts only the objections to the newly missed images that it names (ADR 0177).
+// ErrForbidden. req.Accept lifts only the objections that it names, or those to the images that it names (ADR 0177).
 func (g *Gate) Check(
 	ctx context.Context,
 	d draft.Draft,
@@ -213,12 +236,7 @@ func (c *check) remedy() string {
 	case needsReport:
 		return fmt.Sprintf("run 'assay replay %s', and then %s'", c.draft.ID, release)
 	case passesDefects:
-		isAcceptable := func(o objection) bool { return len(o.Items) > 0 }
-		if slices.ContainsFunc(c.objections, isAcceptable) {
-			return "correct the change, or accept each image with " + release + " --accept IMAGE'. " +
-				"Other objections need --override"
-		}
-		return "correct the change, or accept that with " + release + " --override'"
+		return c.consentRemedy(release)
 	case needsApprover:
 	}
 	return "let somebody other than its author run " + release + "' with their own credential"

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -20,6 +21,9 @@ import (
 type outcome struct {
 	defects, escapes, lost, missing, unjudged int
 	good, falseCalls                          int
+	// compared has two letters for each further good image, which are the verdicts of the active recipe and of the
+	// draft: P for PASS, F for FAIL, U for UNDETERMINED, and - for none.
+	compared []string
 	// `refused` counts the images that are UNDETERMINED only with the edited recipe. `blurred` counts those that are
 	// UNDETERMINED with the current recipe too.
 	refused, blurred int
@@ -51,8 +55,31 @@ type plant struct {
 	replays []replay.Replay
 	kept    []string
 	fails   bool
-	// mislabelled and warnings are what Labels says about every effect.
-	mislabelled, warnings []inspection.Problem
+	// These problems are what Labels says about every effect.
+	mislabelled, warnings, forgotten, stale []inspection.Problem
+	// seen has the result of SeenPercents for each recipe's digest.
+	seen map[string]map[string]int
+}
+
+func (p *plant) gate() *Gate { return New(p, p, nil, nil, nil, p, p) }
+
+func (p *plant) Forgotten(context.Context, draft.Effect) ([]inspection.Problem, error) {
+	return p.forgotten, nil
+}
+
+func (p *plant) StaleThresholds(draft.Effect) []inspection.Problem { return p.stale }
+
+func (p *plant) SeenPercents(v draft.ResolvedRecipe) map[string]int { return p.seen[v.Recipe.Digest] }
+
+func (p *plant) CountedRows(
+	_ draft.ResolvedRecipe,
+	_ []inspection.TestItem,
+	judged map[string]*inspection.Judgement,
+) (rows []tally.Row) {
+	for _, j := range judged {
+		rows = append(rows, tally.Row{Truth: inspection.TruthGood, Verdict: j.Verdict})
+	}
+	return rows
 }
 
 func (p *plant) Mislabelled(context.Context, draft.Effect) ([]inspection.Problem, error) {
@@ -77,9 +104,12 @@ func (p *plant) Items(_ context.Context, name string, _ ...string) (testset.Set,
 		items = append(items, inspection.TestItem{ID: fmt.Sprint("item-", i), Boxes: []inspection.Box{confirmed}})
 	}
 	return testset.Set{
-		Name:         name,
-		Recipe:       "cups",
-		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
+		Name:   name,
+		Recipe: "cups",
+		Counts: map[inspection.TestKind]int{
+			inspection.TestDefect: o.defects,
+			inspection.TestGood:   len(o.compared),
+		},
 		Digest:       fmt.Sprint(o.defects, o.good),
 		DefectDigest: fmt.Sprint(o.defects),
 	}, items, nil
@@ -145,6 +175,18 @@ func (p *plant) Images(
 				return
 			}
 		}
+		verdicts := map[byte]*inspection.Judgement{
+			'P': {Verdict: inspection.Pass},
+			'F': calling(confirmed),
+			'U': refusal,
+		}
+		for i, pair := range o.compared {
+			im := replay.ReplayImage{Item: fmt.Sprint("good-", i), Truth: inspection.TruthGood}
+			im.Baseline = verdicts[pair[0]]
+			if im.Draft = verdicts[pair[1]]; !yield(im, nil) {
+				return
+			}
+		}
 	}
 }
 
@@ -177,14 +219,7 @@ func (p *plant) check(
 	a draft.ReleaseRequest,
 ) (draft.GateResult, error) {
 	d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-	return New(
-		p,
-		p,
-		nil,
-		nil,
-		nil,
-		p,
-	).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
+	return p.gate().Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
 }
 
 var (
@@ -403,14 +438,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		replays := len(p.replays)
 		ann := access.Principal{Name: "ann", Role: access.Engineer}
 		d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
-		a, err := New(
-			p,
-			p,
-			nil,
-			nil,
-			nil,
-			p,
-		).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
+		a, err := p.gate().DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
 				name, err, len(p.replays)-replays, len(p.kept))
@@ -459,7 +487,7 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 func TestEngineerCanOverrideAWarningOfTeaching(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {}}}
 	p.warnings = []inspection.Problem{inspection.Problemf("GATE_LEARNED_OUTLIERS", "has learned an empty fixture")}
-	g := New(p, p, nil, nil, nil, p)
+	g := p.gate()
 	effects := []draft.Effect{effectWith(nil)}
 	if applies, err := g.Applies(t.Context(), effects); !applies {
 		t.Errorf("the gate does not apply to a recipe without confirmed defects: %v", err)
@@ -475,7 +503,7 @@ func TestEngineerCanOverrideAWarningOfTeaching(t *testing.T) {
 func TestOnlyAnAdminReleasesAModelWithMislabelledImages(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {}}}
 	p.mislabelled = []inspection.Problem{inspection.Problemf("GATE_LABELS_CHANGED", "has learned a scrapped part")}
-	g := New(p, p, nil, nil, nil, p)
+	g := p.gate()
 	effects := []draft.Effect{effectWith(nil)}
 	if applies, err := g.Applies(t.Context(), effects); !applies {
 		t.Errorf("the gate does not apply to a recipe without confirmed defects: %v", err)

@@ -38,8 +38,8 @@ func (k *Keeper) withoutLearned(t *store.Tx, items []inspection.TestItem) ([]ins
 	return slices.DeleteFunc(items, func(it inspection.TestItem) bool { return isLearned[it.ID] }), nil
 }
 
-// WithdrawnSince returns the IDs of the bad images that people have removed from a collection since the given time, or
-// have given another label. It reads the audit log, which is the only record of a removal.
+// WithdrawnSince returns the IDs of the images that people have removed from a collection since the given time, or have
+// changed and left without the label bad. It reads the audit log, which is the only record of a removal.
 func (s *Service) WithdrawnSince(ctx context.Context, since time.Time, recipes []string) (ids []string, _ error) {
 	for _, set := range s.store.withInherited(recipes[0], recipes[1:]...) {
 		q := inspection.AuditQuery{Action: "testset", Subject: set, Since: since, OldestFirst: true, Limit: 100}

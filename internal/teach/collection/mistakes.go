@@ -69,11 +69,11 @@ func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 		if j.Verdict == inspection.Undetermined {
 			return editor.Counted{Verdict: j.Verdict}, nil
 		}
-		version := draft.ResolvedRecipe{Recipe: r, Model: j.Model}
-		one, err := scoreJudged(repo, version, []inspection.TestItem{it}, map[string]*inspection.Judgement{it.ID: &j})
-		if err != nil {
+		one := result{version: draft.Version{ResolvedRecipe: draft.ResolvedRecipe{Recipe: r, Model: j.Model}}}
+		if one.taught, err = (Deps{Models: repo}).taughtModels(one.version); err != nil {
 			return c, err
 		}
+		one.addJudged([]inspection.TestItem{it}, map[string]*inspection.Judgement{it.ID: &j})
 		im := one.images[0]
 		return editor.Counted{
 			Verdict:       im.Verdict,
@@ -84,33 +84,23 @@ func CountedVerdict(repo *models.Repository) editor.VerdictCounter {
 	}
 }
 
-// CountedRows returns the row by which a collection's test would count each item, if version v gives the items these
-// judgements. Both maps are keyed by the item's ID. The gate uses it, so that it sees the mistakes that the page shows.
+// CountedRows returns the rows by which a collection's test would count the items, if version v gives them these
+// judgements, which are keyed by the item's ID. The gate uses it, so that it sees the mistakes that the page shows.
 func CountedRows(
 	repo *models.Repository,
 	v draft.ResolvedRecipe,
 	items []inspection.TestItem,
 	judged map[string]*inspection.Judgement,
-) (map[string]tally.Row, error) {
-	r, err := scoreJudged(repo, v, items, judged)
-	rows := map[string]tally.Row{}
-	for _, im := range r.images {
-		rows[im.item.ID] = im.row()
-	}
-	return rows, err
+) []tally.Row {
+	r := result{version: draft.Version{ResolvedRecipe: v}}
+	// An active version whose files are gone must not block its replacement. It then has no held-out results.
+	r.taught, _ = Deps{Models: repo}.taughtModels(r.version)
+	r.addJudged(items, judged)
+	return proto.MapSlice(r.images, image.row)
 }
 
-// scoreJudged returns the result of version v for those items that have a judgement.
-func scoreJudged(
-	repo *models.Repository,
-	v draft.ResolvedRecipe,
-	items []inspection.TestItem,
-	judged map[string]*inspection.Judgement,
-) (r result, err error) {
-	r.version.ResolvedRecipe = v
-	if r.taught, err = (Deps{Models: repo}).taughtModels(r.version); err != nil {
-		return r, err
-	}
+// addJudged scores those items that have a judgement.
+func (r *result) addJudged(items []inspection.TestItem, judged map[string]*inspection.Judgement) {
 	scores := replay.Scores{Images: map[string]replay.ReplayImage{}}
 	for _, it := range items {
 		if j := judged[it.ID]; j != nil {
@@ -119,5 +109,4 @@ func scoreJudged(
 		}
 	}
 	r.score(scores)
-	return r, nil
 }

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"maps"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/tally"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/teach/collection"
+	"github.com/assay-vision/assay/models"
+)
+
+// gateModels implements release.Models, because the gate may import neither the engine nor teaching.
+type gateModels struct{ repo *models.Repository }
+
+func (g gateModels) SeenPercents(v draft.ResolvedRecipe) map[string]int {
+	all := map[string]int{}
+	for _, tool := range v.Recipe.ModelTools() {
+		ref := v.Recipe.ModelOf(tool, v.Model)
+		// The release itself reports a model that is missing.
+		if m, err := g.repo.Get(ref.Name, ref.Version); err == nil {
+			maps.Copy(all, inference.SeenPercents(v.Recipe, tool, m))
+		}
+	}
+	return all
+}
+
+func (g gateModels) CountedRows(
+	v draft.ResolvedRecipe,
+	items []inspection.TestItem,
+	judged map[string]*inspection.Judgement,
+) []tally.Row {
+	return collection.CountedRows(g.repo, v, items, judged)
+}
