@@ -81,10 +81,13 @@ func imageStateQuery(id inspection.ResultID) Query[resultRow] {
 
 func (t *Tx) changeImageState(m images.StateChange) error {
 	r, err := imageStateQuery(m.ID).One(t.ctx, t)
+	// A node that returns after Forget may report that it has written an image that was given up for lost.
+	isFound := r.imageState == inspection.ImageLost.String() &&
+		m.From == inspection.ImagePending && m.To == inspection.ImageKept
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil
-	case err != nil || r.imageState != m.From.String():
+	case err != nil || r.imageState != m.From.String() && !isFound:
 		return err
 	case r.Image.Node != t.imageNode && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
 		// Only the node that stores an image may change its state. The exception is that this node may take over an
@@ -150,14 +153,17 @@ func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]i
 			{"image_xxh128", &f.XXH128},
 			{"image_state", &f.State},
 			{"image_node", &f.Node},
-			{"open = 1 AND simulated = 0", &f.AwaitsReview},
+			{evictionRank, &f.Rank},
 		}
 	}, "results WHERE "+terms, args...))
 }
 
-// evictionRank is the SQL expression that orders images for deletion, lowest rank first. It must match the expression
-// in the index results_kept exactly.
-const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE base_rank END)"
+// evictionRank is the SQL expression for an image's images.Rank. It must match the expression in the index results_kept
+// exactly. A frame that is both open and labelled is partly decided, or a containment has put it on hold.
+const evictionRank = `(CASE WHEN simulated = 1 THEN 0
+	WHEN held = 1 OR open = 1 AND labelled = 1 THEN 5
+	WHEN open = 1 AND unjudged = 0 THEN CASE WHEN effective_verdict = 'PASS' THEN 4 ELSE 5 END
+	WHEN labelled = 1 THEN 3 ELSE base_rank END)`
 
 // expired is the SQL condition for images that are old enough to delete, by both the wall clock and the node's elapsed
 // time. Its parameters are:

@@ -169,19 +169,18 @@ func (im *Store) expire(ctx context.Context, now time.Time) error {
 	if err := im.publishCutoffs(ctx, now, periods); err != nil {
 		return fmt.Errorf("read what is old: %w", err)
 	}
-	for rank, days := range [...]int{
-		RankPass:       periods.PassDays,
-		RankBulk:       periods.Days,
-		RankReviewed:   periods.Days,
-		RankUnreviewed: periods.Days,
-	} {
+	for rank := range numRanks {
+		days := periods.Days
+		if rank == RankPass {
+			days = periods.PassDays
+		}
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {
 			continue
 		}
 		age := time.Duration(days) * oneDay
 		before := Checkpoint{Elapsed: im.clock.elapsed - age, Wall: now.Add(-age)}
 		for {
-			rows, err := im.index.ExpiredFiles(ctx, Rank(rank), before, evictionBatch)
+			rows, err := im.index.ExpiredFiles(ctx, rank, before, evictionBatch)
 			if err != nil {
 				return fmt.Errorf("find images older than %d days: %w", days, err)
 			}

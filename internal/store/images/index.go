@@ -66,12 +66,12 @@ type File struct {
 	Number int64 // the result's number
 	ID     inspection.ResultID
 	// Ref is the file's path within the images folder. It is set even before the file is written.
-	Ref          string
-	Size         int64
-	XXH128       string
-	State        string // State is the name of an inspection.ImageState, or "none" if the frame has no image data.
-	Node         string // the node that has the file
-	AwaitsReview bool
+	Ref    string
+	Size   int64
+	XXH128 string
+	State  string // State is the name of an inspection.ImageState, or "none" if the frame has no image data.
+	Node   string // the node that has the file
+	Rank   Rank
 }
 
 // StateChange is a transition of an image's state.
@@ -96,12 +96,20 @@ type Rank int
 // The database assigns one of these ranks to each image.
 const (
 	RankPass Rank = iota // RankPass is for frames that passed, and for simulated frames.
-	// RankBulk is for frames whose only review was a bulk disposition, and for spot checks that await review.
+	// RankBulk is for frames that did not pass, and whose only review was a bulk disposition.
 	RankBulk
-	// RankUnreviewed is for undecided frames that did not pass, including ejected frames, and for challenge parts.
+	// RankUnreviewed is for undecided frames that did not pass, but have no defect in the review queue. Examples are
+	// ejected frames and frames that could not be judged. Challenge parts also have this rank.
 	RankUnreviewed
-	// RankReviewed is for frames that an operator has reviewed. They are kept longest, as training data.
+	// RankReviewed is for frames whose review is over, such as closed false calls. They are training data.
 	RankReviewed
+	// RankSpotCheck is for spot checks that await review.
+	RankSpotCheck
+	// RankEvidence is for frames with a defect that awaits review, and for frames on hold. They are kept longest,
+	// because a part is stopped until somebody has looked at them.
+	RankEvidence
+
+	numRanks
 )
 
 // Amount is a number of images and their bytes.

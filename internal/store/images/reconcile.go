@@ -103,7 +103,7 @@ func (im *Store) CheckFiles(ctx context.Context, started time.Time) {
 }
 
 func (im *Store) checkKept(ctx context.Context) (lost int, err error) {
-	for rank := range RankReviewed + 1 {
+	for rank := range numRanks {
 		var n int64
 		for {
 			rows, err := im.index.KeptFiles(ctx, rank, n, reconcileBatch)

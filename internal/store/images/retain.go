@@ -92,7 +92,7 @@ func (im *Store) freeSpace(ctx context.Context) error {
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
 			sum += rows[enough].Size
 		}
-		awaitsReview := func(r File) bool { return r.AwaitsReview }
+		awaitsReview := func(r File) bool { return r.Rank >= RankSpotCheck }
 		if slices.ContainsFunc(rows[:enough], awaitsReview) {
 			im.evictedOpen.Store(new(time.Now()))
 		}

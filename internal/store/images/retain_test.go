@@ -49,7 +49,7 @@ func TestBudgetEvictsByRank(t *testing.T) {
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for step, order := range []uint64{5, 6, 7, 2, 1, 3, 4} {
+	for step, order := range []uint64{5, 6, 7, 2, 3, 4, 1} {
 		reg := prometheus.NewRegistry()
 		im, err := images.New(t.Context(), images.Config{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
 			s.ImageIndex(), slog.New(slog.DiscardHandler), reg)

@@ -7,5 +7,21 @@ ALTER TABLE results ADD COLUMN max_age BIGINT NOT NULL DEFAULT 0;
 -- migration.
 ALTER TABLE containments ADD COLUMN examined BIGINT;
 
+-- unjudged is 1 if the frame did not pass, although it has no defect or spot check that a person could decide. Only
+-- the frames of the review queue need the mark, and a stored frame does not get it in case of doubt.
+ALTER TABLE results ADD COLUMN unjudged BIGINT NOT NULL DEFAULT 0;
+DROP INDEX results_kept;
+UPDATE results SET unjudged = 1 WHERE open = 1 AND image_state = 'kept' AND effective_source <> 'model'
+    AND NOT EXISTS (SELECT 1 FROM judgements j WHERE j.n BETWEEN (results.n << 20) AND (results.n << 20) + 1048575 AND (
+        j.spot_check = 1 OR j.source = 'model' AND j.verdict <> 'PASS' OR j.defects LIKE '%"called":true%' AND (
+            j.cause IS NULL OR NOT (j.cause LIKE '%"TOO_DARK"%' OR j.cause LIKE '%"TOO_BRIGHT"%'
+                OR j.cause LIKE '%"LOW_CONTRAST"%' OR j.cause LIKE '%"BLURRED"%'))));
+-- The expression is evictionRank in image_index.go.
+CREATE INDEX results_kept ON results (image_node, (CASE WHEN simulated = 1 THEN 0
+    WHEN held = 1 OR open = 1 AND labelled = 1 THEN 5
+    WHEN open = 1 AND unjudged = 0 THEN CASE WHEN effective_verdict = 'PASS' THEN 4 ELSE 5 END
+    WHEN labelled = 1 THEN 3 ELSE base_rank END), n)
+    WHERE image_state = 'kept';
+
 -- A node of 0.6.0 would let parts pass that this version refuses, so such a node must stop using the database.
 UPDATE server SET oldest_version = 7;
