@@ -12176,6 +12176,9 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/RefusedPart'
+        awaitsTakeover:
+          type: boolean
+          description: True while the node sends nothing, because it was restored from a backup and an admin has yet to confirm the takeover.
       description: The delivery status of one consumer, which is a webhook, broker or folder that receives results.
       required:
         - name
@@ -12185,6 +12188,7 @@ components:
         - lastError
         - refused
         - latestRefused
+        - awaitsTakeover
     DetectorReport:
       type: object
       properties:

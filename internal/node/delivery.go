@@ -18,6 +18,8 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 		Readiness: n.brokerReadiness,
 		Site:      n.site(),
 		Interlock: n.checkInterlock,
+
+		AwaitsTakeover: n.takeover.Pending,
 	}
 	n.outbox, err = delivery.New(
 		ctx,

@@ -5231,6 +5231,8 @@ export interface components {
              */
             refused: number;
             latestRefused: components["schemas"]["RefusedPart"][];
+            /** @description True while the node sends nothing, because it was restored from a backup and an admin has yet to confirm the takeover. */
+            awaitsTakeover: boolean;
         };
         /** @description What teaching has found out about a detector. Some images are held out once, and are searched by a detector that has learned only the others. The stored version has learned all images. */
         DetectorReport: {

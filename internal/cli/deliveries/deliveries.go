@@ -2,6 +2,7 @@ package deliveries
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,7 @@ func Command(a *cli.App) *cobra.Command {
 				if _, err := client.Redeliver(ctx, &assayv1.RedeliverRequest{Name: consumer, From: at}); err != nil {
 					return a.WrapError("send again", err)
 				}
-				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, consumer)
+				fmt.Fprintf(a.Out, "Parts since %s are queued for %s again.\n", from, consumer)
 				return nil
 			}
 			resp, err := client.ListDeliveries(ctx, &assayv1.ListDeliveriesRequest{})
@@ -77,7 +78,10 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	var cells [][]string
 	for _, d := range resp.GetDeliveries() {
 		state := "ok"
-		if d.GetFailingSince() != nil {
+		switch {
+		case d.GetAwaitsTakeover():
+			state = "waits for the takeover"
+		case d.GetFailingSince() != nil:
 			state = fmt.Sprintf("failing since %s: %s", cli.FormatTimestamp(d.GetFailingSince()), d.GetLastError())
 		}
 		cells = append(cells,
@@ -95,6 +99,10 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	)
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(resp.GetDeliveries(), (*assayv1.Delivery).GetAwaitsTakeover) {
+		fmt.Fprintln(a.Out, "This node was restored from a backup, and sends nothing yet. "+
+			"Once the old node has stopped, run 'assay takeover'.")
 	}
 	for _, d := range resp.GetDeliveries() {
 		for _, r := range d.GetLatestRefused() {

@@ -34,6 +34,7 @@ func (s handlers) ListDeliveries(
 	if err != nil {
 		return nil, fmt.Errorf("list deliveries: %w", err)
 	}
+	awaitsTakeover := s.outbox.node.AwaitsTakeover != nil && s.outbox.node.AwaitsTakeover()
 	resp := &assayv1.ListDeliveriesResponse{}
 	for _, d := range all {
 		m := &assayv1.Delivery{
@@ -43,6 +44,8 @@ func (s handlers) ListDeliveries(
 			FailingSince: proto.FromTime(d.FailingSince),
 			LastError:    d.LastError,
 			Refused:      int32(min(d.Refused, 1<<30)),
+
+			AwaitsTakeover: awaitsTakeover,
 		}
 		for _, r := range d.Latest {
 			m.LatestRefused = append(

@@ -39,6 +39,8 @@ type Node struct {
 	// Interlock decides whether an IPC-CFX message may report a part as passed. It is required if a CFX broker is
 	// configured.
 	Interlock interlock.CheckFunc
+	// AwaitsTakeover reports whether the node was restored, and may not run its Outbox yet. It may be nil.
+	AwaitsTakeover func() bool
 }
 
 func (n Node) details(st partdetails.Store) partdetails.Reader {

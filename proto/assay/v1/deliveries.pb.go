@@ -119,8 +119,11 @@ type Delivery struct {
 	// ones.
 	Refused       int32          `protobuf:"varint,6,opt,name=refused,proto3" json:"refused,omitempty"`
 	LatestRefused []*RefusedPart `protobuf:"bytes,7,rep,name=latest_refused,json=latestRefused,proto3" json:"latest_refused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True while the node sends nothing, because it was restored from a backup and an admin has yet to confirm the
+	// takeover.
+	AwaitsTakeover bool `protobuf:"varint,8,opt,name=awaits_takeover,json=awaitsTakeover,proto3" json:"awaits_takeover,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
@@ -200,6 +203,13 @@ func (x *Delivery) GetLatestRefused() []*RefusedPart {
 		return x.LatestRefused
 	}
 	return nil
+}
+
+func (x *Delivery) GetAwaitsTakeover() bool {
+	if x != nil {
+		return x.AwaitsTakeover
+	}
+	return false
 }
 
 type RefusedPart struct {
@@ -368,7 +378,7 @@ const file_assay_v1_deliveries_proto_rawDesc = "" +
 	"\x16ListDeliveriesResponse\x122\n" +
 	"\n" +
 	"deliveries\x18\x01 \x03(\v2\x12.assay.v1.DeliveryR\n" +
-	"deliveries\"\x82\x02\n" +
+	"deliveries\"\xab\x02\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
@@ -377,7 +387,8 @@ const file_assay_v1_deliveries_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\x05 \x01(\tR\tlastError\x12\x18\n" +
 	"\arefused\x18\x06 \x01(\x05R\arefused\x12<\n" +
-	"\x0elatest_refused\x18\a \x03(\v2\x15.assay.v1.RefusedPartR\rlatestRefused\"{\n" +
+	"\x0elatest_refused\x18\a \x03(\v2\x15.assay.v1.RefusedPartR\rlatestRefused\x12'\n" +
+	"\x0fawaits_takeover\x18\b \x01(\bR\x0eawaitsTakeover\"{\n" +
 	"\vRefusedPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +

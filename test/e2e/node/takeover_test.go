@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -140,6 +141,11 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	spare.Restart().WaitReady().WaitHTTPOK("/readyz")
 	testutil.WantText(t, strings.Join(spare.Status().GetWarnings(), "\n"), "assay takeover")
 	testutil.WantText(t, fmt.Sprint(spare.Status().GetStations()), "jig", "assay takeover")
+	deliveries := spare.MustAssay("deliveries")
+	testutil.WantText(t, deliveries, "waits for the takeover", "assay takeover")
+	if slices.Contains(strings.Fields(deliveries), "ok") {
+		t.Errorf("before the takeover, a consumer is ok:\n%s", deliveries)
+	}
 	spare.MustAssay("stations", "setup", "line-3/jig", "--reason", "a rehearsal")
 	_, err = assayv1.NewIoModuleServiceClient(spare.Conn()).TestIoModule(spare.Context(), &assayv1.TestIoModuleRequest{
 		Line: "line-3", Station: "jig", By: "Li", Step: assayv1.WiringStep_WIRING_STEP_OK,
@@ -172,6 +178,9 @@ func TestARestoredNodeLeavesThePlantAloneUntilTheTakeover(t *testing.T) {
 	}
 
 	testutil.WantText(t, spare.MustAssay("--addr", spare.ControlAddr(), "takeover"), "has taken over")
+	if deliveries = spare.MustAssay("deliveries"); strings.Contains(deliveries, "takeover") {
+		t.Errorf("after the takeover, a consumer still waits for it:\n%s", deliveries)
+	}
 	for name, device := range devices {
 		testutil.WaitFor(t, "a connection to the "+name, func() bool { return device.received() != "" })
 	}
