@@ -19,8 +19,8 @@ const BulkBatch = 8
 //   - The result is unknown, or its revision differs from the target's.
 //   - The disposition would weaken an earlier disposition that the part is bad.
 //   - The disposition is JudgedGood, and the frame never had an image.
-//   - The disposition is JudgedGood, and the frame was put on hold automatically or by someone else. Set overruleHolds
-//     to include such frames.
+//   - The disposition is JudgedGood, and the frame was put on hold automatically or by someone else, or has a defect
+//     whose image is missing. To include such frames, set overrule and give a reason in d.Comment.
 //
 // DisposeBulk is idempotent but not atomic. After an error, repeat the call or undo it with WithdrawBulk. The error is
 // ErrInvalid for an invalid disposition, and ErrExists if a different disposition has the same ID.
@@ -28,7 +28,7 @@ func (s *Store) DisposeBulk(
 	ctx context.Context,
 	d inspection.Disposition,
 	targets []inspection.BulkTarget,
-	overruleHolds bool,
+	overrule bool,
 ) (inspection.BulkOutcome, error) {
 	if d.Bulk == "" || !d.AppliesToWholeFrame() || d.Kind == inspection.Withdrawn {
 		return inspection.BulkOutcome{}, fmt.Errorf(
@@ -37,13 +37,18 @@ func (s *Store) DisposeBulk(
 		)
 	}
 	d.ID = "bulk-" + d.Bulk
-	return s.inBatches(ctx, d, targets, func(r *resultRow, target inspection.BulkTarget) bool {
+	return s.inBatches(ctx, d, targets, func(t *Tx, r *resultRow, target inspection.BulkTarget) (bool, error) {
 		sameID := func(known inspection.Disposition) bool { return known.ID == d.ID }
 		if slices.ContainsFunc(r.Dispositions, sameID) {
-			return true // An earlier attempt has already recorded this disposition, so count it as done.
+			return true, nil // An earlier attempt has already recorded this disposition, so count it as done.
 		}
-		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overruleHolds && heldByAnother(r, d.Operator)) {
-			return false
+		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overrule && heldByAnother(r, d.Operator)) {
+			return false, nil
+		}
+		if d.Kind == inspection.JudgedGood && (!overrule || !hasReason(d)) && r.hasStandingDefect(r.Dispositions) {
+			if why, err := t.whyImageIsMissing(r); why != "" || err != nil {
+				return false, err
+			}
 		}
 		overrules := slices.ContainsFunc(
 			inspection.ActiveDispositions(r.Dispositions),
@@ -51,7 +56,7 @@ func (s *Store) DisposeBulk(
 				return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
 			},
 		)
-		return r.Revision == target.Revision && !overrules && checkShowsItsPart(r, d) == nil
+		return r.Revision == target.Revision && !overrules && checkShowsItsPart(r, d) == nil, nil
 	})
 }
 
@@ -98,8 +103,8 @@ func (s *Store) WithdrawBulk(
 	if err != nil {
 		return inspection.BulkOutcome{}, fmt.Errorf("store: bulk decision %q by %s: %w", bulk, operator, err)
 	}
-	return s.inBatches(ctx, d, targets, func(*resultRow, inspection.BulkTarget) bool {
-		return true
+	return s.inBatches(ctx, d, targets, func(*Tx, *resultRow, inspection.BulkTarget) (bool, error) {
+		return true, nil
 	})
 }
 
@@ -109,7 +114,7 @@ func (s *Store) inBatches(
 	ctx context.Context,
 	d inspection.Disposition,
 	targets []inspection.BulkTarget,
-	admit func(*resultRow, inspection.BulkTarget) bool,
+	admit func(*Tx, *resultRow, inspection.BulkTarget) (bool, error),
 ) (out inspection.BulkOutcome, err error) {
 	for batch := range slices.Chunk(targets, BulkBatch) {
 		var skipped []inspection.ResultID
@@ -117,8 +122,12 @@ func (s *Store) inBatches(
 			skipped = nil
 			for _, target := range batch {
 				r, err := t.loadForUpdate(target.ID)
+				admitted := false
+				if err == nil {
+					admitted, err = admit(t, r, target)
+				}
 				switch {
-				case errors.Is(err, inspection.ErrNotFound), err == nil && !admit(r, target):
+				case errors.Is(err, inspection.ErrNotFound), err == nil && !admitted:
 					skipped = append(skipped, target.ID)
 					continue
 				case err != nil:

@@ -180,7 +180,8 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []inspection.Problem) 
 }
 
 // Forget gives up waiting for a node that is gone, so that parts can pass again. Any results left in that node's
-// journal are disregarded. The name may also be that of a single camera, written as LINE/STATION/CAMERA.
+// journal are disregarded, and the images that it had yet to write count as lost. The name may also be that of a single
+// camera, written as LINE/STATION/CAMERA.
 // Forget returns ErrRefused if the node still has a lease, and ErrNotFound for an unknown name.
 func (s *Store) Forget(ctx context.Context, name, by string) error {
 	if !s.cfg.shared() {
@@ -221,6 +222,9 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 					errs = append(errs, t.stopAfterMove(r, j, p.now))
 				}
 			}
+		}
+		if refusal == nil && slices.Contains(nodes, name) {
+			errs = append(errs, t.losePendingImages(name))
 		}
 		if len(errs) == 0 {
 			return cmp.Or(refusal, fmt.Errorf("%q: %w: name one of the nodes %s, or a camera as LINE/STATION/CAMERA",

@@ -24,7 +24,8 @@ const systemOperator = "assay"
 //   - ErrNotFound for an unknown result
 //   - ErrInvalid if a disposition is invalid or refers to something that does not exist
 //   - ErrStale if a newer disposition was committed first, or if inspection.Disposition.CheckConflict finds a conflict
-//   - ErrRefused if the disposition is "good" but the image may show a different part
+//   - ErrRefused if the disposition is "good" but the image may show a different part, or if it clears a defect whose
+//     image is missing (see Tx.checkDecidableUnseen)
 func (s *Store) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
@@ -175,6 +176,9 @@ func (t *Tx) addDispositions(
 			return err // Returning the error rolls back the insert above.
 		}
 		if err := t.checkLateDisposition(r.ID, d); err != nil {
+			return err
+		}
+		if err := t.checkDecidableUnseen(r, before); err != nil {
 			return err
 		}
 		if err := t.countDisposition(r, d); err != nil {

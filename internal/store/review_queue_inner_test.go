@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/postgres"
+	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -45,7 +46,7 @@ func (f *reviewFixture) add(
 			Key:      key,
 			Frame:    &inspection.Frame{Key: key, Serial: serial, Recipe: "r"},
 			Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
-			Image:    inspection.ImageInfo{Size: 1, State: inspection.ImageEvicted},
+			Image:    inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", f.seq)},
 			Judgement: &inspection.Judgement{
 				Verdict: v,
 				Source:  inspection.SourceModel,
@@ -135,7 +136,7 @@ func testQueueKeepsTheImagesOfPartsHeldInBulk(f *reviewFixture) {
 	}
 	f.add("waiting", inspection.Review)
 	got := queryStrings(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
-	if want := []string{"judged_bad", "waiting", "inconclusive"}; !slices.Equal(got, want) {
+	if want := []string{"judged_bad", "inconclusive", "waiting"}; !slices.Equal(got, want) {
 		f.t.Errorf("evicted in the order %v, want %v", got, want)
 	}
 }
@@ -151,6 +152,7 @@ func TestIntegrationQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
 func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 	ctx := f.t.Context()
 	evicted := f.add("shed", inspection.Review)
+	f.must(f.ImageIndex().ChangeStates(ctx, []images.StateChange{{ID: evicted.ID, To: inspection.ImageEvicted}}))
 	key := evicted.Frame.Key
 	key.Seq++
 	f.must(
@@ -168,8 +170,8 @@ func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 		{ID: gap.ID, Revision: gap.Revision},
 		{ID: evicted.ID, Revision: evicted.Revision},
 	}
-	out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-		targets, true)
+	good := inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li", Comment: "sorted by hand"}
+	out, err := f.DisposeBulk(ctx, good, targets, true)
 	if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {
 		f.t.Errorf("Good: got %+v, %v; want only the gap skipped", out, err)
 	}

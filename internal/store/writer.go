@@ -6,11 +6,13 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // writer runs write transactions one at a time on a single connection, and caches their prepared statements.
@@ -22,6 +24,8 @@ type writer struct {
 	dialect Dialect
 	node    string // node is this node's value in the image_node column. It is empty with SQLite.
 	name    string // the node's name
+
+	imagesDir string // the folder with this node's image files
 
 	// runsOfSerial is the SQL that selects a serial's runs. It is built once, because every frame needs it.
 	runsOfSerial string
@@ -67,6 +71,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		dialect:      cfg.dialect(),
 		node:         cfg.imageNode(),
 		name:         cfg.Node,
+		imagesDir:    filepath.Join(cfg.Dir, datadir.ImagesDir),
 		wall:         cfg.Now,
 		seenRevision: &highWaterMark{},
 		monotonic:    &monotonicClock{},
