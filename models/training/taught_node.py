@@ -46,12 +46,12 @@ def copy(images, folder):
     return [shutil.copyfile(path, folder / f"{i:03}{path.suffix}") for i, path in enumerate(images)]
 
 
-def annotate(files, boxes):
+def annotate(files, boxes, label="defect"):
     """Writes the boxes of each file, [x1, y1, x2, y2] in px, beside the files."""
     pairs = [(i, box) for i, of in enumerate(boxes, 1) for box in of]
     coco = {
         "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
-        "categories": [{"id": 1, "name": "defect"}],
+        "categories": [{"id": 1, "name": label}],
         "annotations": [
             {"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
             for k, (i, (x1, y1, x2, y2)) in enumerate(pairs, 1)

@@ -7,7 +7,7 @@ read -ra arguments <<<"${ARGS:-}"
 
 evaluate() { # SCRIPT ARGUMENT...
   [ -x $venv/bin/pip ] || python3 -m venv $venv
-  $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy onnxruntime
+  $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy onnxruntime pyyaml
   $venv/bin/python "models/training/$1" ${INSPECTION_DATA:+--data "$INSPECTION_DATA"} "${@:2}"
 }
 
@@ -46,6 +46,12 @@ choice_loose() { # Models that are taught from each object of an image, on real 
 choice_detect() { # Taught detectors on real parts and defects (ARGS="--sets bottles")
   make -s build
   evaluate eval_detect.py "${arguments[@]}"
+}
+
+choice_guards() { # Both error rates of unchanged first recipes, beside other programs (ARGS="--before ../old/bin")
+  make -s build
+  scripts/fine.sh build/eval-taught
+  evaluate eval_guards.py "${arguments[@]}"
 }
 
 choice_locate() { # Accuracy and time of locating, and taught parts at any angle (ARGS="--sets toys")
