@@ -1,9 +1,11 @@
 package formats
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,6 +20,8 @@ const maxPages = 1 << 16
 
 // TIFF 6.0 tags, plus GDAL's tag for the value that marks a missing sample.
 const (
+	tagNewSubfileType  = 254
+	tagSubfileType     = 255
 	tagWidth           = 256
 	tagHeight          = 257
 	tagBitsPerSample   = 258
@@ -34,6 +38,8 @@ const (
 	tagTileHeight      = 323
 	tagTileOffsets     = 324
 	tagTileBytes       = 325
+	tagSubIFDs         = 330
+	tagExtraSamples    = 338
 	tagSampleFormat    = 339
 	tagNoData          = 42113
 )
@@ -43,6 +49,7 @@ const (
 	compressionNone, compressionCCITTRLE, compressionCCITTT6, compressionLZW = 1, 2, 4, 5
 	compressionDeflate, compressionPackBits, compressionOldDeflate           = 8, 32773, 32946
 
+	newSubfileReduced, subfileReduced                  = 1, 2 // The first is a bit.
 	photometricGrey, photometricRGB                    = 1, 2
 	planarSeparate                                     = 2
 	predictorNone, predictorHorizontal, predictorFloat = 1, 2, 3
@@ -52,7 +59,7 @@ const (
 // readTIFF decodes a TIFF file. It uses golang.org/x/image for the variants which that package reads correctly, and
 // tiffLayout for the rest.
 func readTIFF(data []byte, o Options) (inspection.Image, error) {
-	d, err := onlyDirectory(data)
+	d, err := fullImageDirectory(data)
 	if err != nil {
 		return inspection.Image{}, err
 	}
@@ -64,15 +71,18 @@ func readTIFF(data []byte, o Options) (inspection.Image, error) {
 	if missing, err := strconv.ParseFloat(strings.Trim(string(noData), " \x00"), 64); err == nil {
 		o.Levels = o.Levels.forHeights(missing)
 	}
+	// TIFF/EP states the orientation only in the first directory, which is a preview.
+	file := d.asFirst()
+	orientation := cmp.Or(inspection.TIFFOrientation(file), inspection.TIFFOrientation(data))
 	l := layoutOf(d)
-	if l.format == sampleUnsigned && l.planes == 1 && (l.bits <= 8 || l.bits == 16) {
-		return decode(data, o, tiff.DecodeConfig, tiff.Decode, inspection.TIFFOrientation(data))
+	if l.format == sampleUnsigned && l.planes == 1 && l.samples == l.channels && (l.bits <= 8 || l.bits == 16) {
+		return decode(file, o, tiff.DecodeConfig, tiff.Decode, orientation)
 	}
 	p, err := l.read(o)
 	if err != nil {
 		return inspection.Image{}, err
 	}
-	return p.orient(inspection.TIFFOrientation(data)).image(), nil
+	return p.orient(orientation).image(), nil
 }
 
 func unreadTIFF(format string, args ...any) error {
@@ -84,37 +94,34 @@ func unreadTIFF(format string, args ...any) error {
 type directory struct {
 	file    []byte
 	order   binary.ByteOrder
+	offset  int64  // offset is the directory's position in the file.
 	entries []byte // entries contains 12 bytes for each tag.
 }
 
-// onlyDirectory returns the file's single directory. It refuses multi-page files, because the decoder would silently
-// read only the first page.
-func onlyDirectory(data []byte) (directory, error) {
-	d := directory{file: data, order: binary.LittleEndian}
-	if len(data) < 8 {
-		return d, ErrDamaged
+// fullImageDirectory returns the directory of the file's image, and passes over previews, which may stand before or
+// behind it, or have it as a SubIFD. It refuses multi-page files, because only one page would be judged.
+func fullImageDirectory(data []byte) (directory, error) {
+	all, err := directories(data)
+	if err != nil {
+		return directory{}, err
 	}
-	if data[0] == 'M' {
-		d.order = binary.BigEndian
-	}
-	pages := 0
-	for at := int64(d.order.Uint32(data[4:])); at != 0; pages++ {
-		if pages == maxPages || at+2 > int64(len(data)) {
-			return d, fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
+	var pages []directory
+	for _, d := range all {
+		if d.number(tagNewSubfileType, 0)&newSubfileReduced == 0 && d.number(tagSubfileType, 0) != subfileReduced {
+			pages = append(pages, d)
+		} else if !layoutOf(d).isInFile() { // The file's writer may not have finished.
+			return d, fmt.Errorf("%w: TIFF: a preview is not in the file", ErrDamaged)
 		}
-		n := int64(d.order.Uint16(data[at:]))
-		entries := data[at+2:]
-		if int64(len(entries)) < 12*n+4 {
-			return d, fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
-		}
-		d.entries = entries[:12*n]
-		at = int64(d.order.Uint32(entries[12*n:]))
 	}
-	if pages > 1 {
-		return d, fmt.Errorf("%w: the TIFF has %d pages: write one per file", inspection.ErrImage, pages)
+	switch {
+	case len(pages) == 0:
+		return directory{}, fmt.Errorf("%w: the TIFF has only a preview: write the full image", inspection.ErrImage)
+	case len(pages) > 1:
+		return directory{}, fmt.Errorf("%w: the TIFF has %d pages: write one per file", inspection.ErrImage, len(pages))
 	}
+	d := pages[0]
 	// If one of these tags is truncated, fail rather than fall back to its default.
-	for _, tag := range []uint16{tagBitsPerSample, tagSampleFormat, tagNoData} {
+	for _, tag := range []uint16{tagBitsPerSample, tagExtraSamples, tagSampleFormat, tagNoData} {
 		if values, size := d.field(tag); size > 0 && values == nil {
 			return d, fmt.Errorf("%w: TIFF: the value of tag %d is not in the file", ErrDamaged, tag)
 		}
@@ -122,14 +129,58 @@ func onlyDirectory(data []byte) (directory, error) {
 	return d, nil
 }
 
+// directories returns all directories of a file, including its SubIFDs (Adobe's TIFF Technical Note 1).
+func directories(data []byte) (all []directory, _ error) {
+	d := directory{file: data, order: binary.LittleEndian}
+	if len(data) < 8 {
+		return nil, ErrDamaged
+	}
+	if data[0] == 'M' {
+		d.order = binary.BigEndian
+	}
+	// A writer may list a SubIFD both in its parent's tag and as the next of its predecessor.
+	isSubIFD := map[int64]bool{}
+	for todo := []int64{int64(d.order.Uint32(data[4:]))}; len(todo) > 0; todo = todo[1:] {
+		d.offset = todo[0]
+		count := d.section(d.offset, 2)
+		var entries []byte
+		if count != nil && d.offset > 0 {
+			entries = d.section(d.offset+2, 12*int64(d.order.Uint16(count))+4)
+		}
+		if entries == nil || len(all)+len(todo) > maxPages {
+			return nil, fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, len(all)+1)
+		}
+		d.entries = entries[:len(entries)-4]
+		all = append(all, d)
+		for _, offset := range d.numbers(tagSubIFDs) {
+			isSubIFD[int64(offset)] = true
+			todo = append(todo, int64(offset))
+		}
+		if next := int64(d.order.Uint32(entries[len(d.entries):])); next != 0 && !isSubIFD[next] {
+			todo = append(todo, next)
+		}
+	}
+	return all, nil
+}
+
+// asFirst returns the file with d as its first directory, which is the one that golang.org/x/image decodes.
+func (d directory) asFirst() []byte {
+	if int64(d.order.Uint32(d.file[4:])) == d.offset {
+		return d.file
+	}
+	file := slices.Clone(d.file)
+	d.order.PutUint32(file[4:], uint32(d.offset))
+	return file
+}
+
 // field returns the raw bytes of a tag's values, or nil if the values are not in the file. The result `size` is the
-// number of bytes per value. The size is 0 if the tag is missing, or has a type other than BYTE, ASCII, SHORT or LONG.
+// number of bytes per value. The size is 0 if the tag is missing, or has a type other than BYTE, ASCII, SHORT, LONG or IFD.
 func (d directory) field(tag uint16) (values []byte, size int) {
 	for e := d.entries; len(e) > 0; e = e[12:] {
 		if d.order.Uint16(e) != tag {
 			continue
 		}
-		size = map[uint16]int{1: 1, 2: 1, 3: 2, 4: 4}[d.order.Uint16(e[2:])]
+		size = map[uint16]int{1: 1, 2: 1, 3: 2, 4: 4, 13: 4}[d.order.Uint16(e[2:])]
 		n := int64(size) * int64(d.order.Uint32(e[4:]))
 		if n <= 4 {
 			return e[8:][:n], size

@@ -41,6 +41,12 @@ var rampLevels = map[string]string{
 	"packed":      "0:3825",
 	"planar":      "",
 	"rgb32":       "0:255",
+
+	"padded":         "",
+	"padded-planes":  "",
+	"preview-first":  "",
+	"preview-behind": "",
+	"preview-above":  "",
 }
 
 func TestHeightMapsAndPlanesAreRead(t *testing.T) {
@@ -79,6 +85,8 @@ func TestARefusedTIFFGetsItsTrueCause(t *testing.T) {
 		{"xyz", "0:5", "3 channels"},
 		{"zstd", "0:5", "compression 50000"},
 		{"big", "0:5", "BigTIFF"},
+		{"preview-only", "", "only a preview"},
+		{"preview-and-two-pages", "", "2 pages"},
 	} {
 		_, err := Read(tiffFile(t, c.name), withLevels(t, c.levels))
 		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) ||

@@ -14,13 +14,14 @@ import (
 )
 
 // tiffLayout decodes the grey and RGB TIFF files that golang.org/x/image cannot read correctly. Their samples are
-// signed, floating point, bit-packed, 32 bits wide, or stored in separate planes.
+// signed, floating point, bit-packed, 32 bits wide, stored in separate planes, or followed by unspecified ones.
 type tiffLayout struct {
 	directory
 	// The field `size` is the size of the image, and `block` is the size of one strip or tile. Both are in pixels.
 	size, block            image.Point
 	offsets, lengths       []int // the position and length of each block in the file
-	channels, planes       int
+	samples, planes        int   // samples counts all samples of a pixel.
+	channels               int   // channels counts the samples of a pixel that are not ignored.
 	bits, format           int // the BitsPerSample and SampleFormat tags
 	compression, predictor int
 }
@@ -31,7 +32,7 @@ func layoutOf(d directory) *tiffLayout {
 		size:        image.Pt(d.number(tagWidth, 0), d.number(tagHeight, 0)),
 		offsets:     append(d.numbers(tagTileOffsets), d.numbers(tagStripOffsets)...),
 		lengths:     append(d.numbers(tagTileBytes), d.numbers(tagStripBytes)...),
-		channels:    d.number(tagSamplesPerPixel, 1),
+		samples:     d.number(tagSamplesPerPixel, 1),
 		planes:      1,
 		bits:        d.number(tagBitsPerSample, 1),
 		format:      d.number(tagSampleFormat, sampleUnsigned),
@@ -41,9 +42,28 @@ func layoutOf(d directory) *tiffLayout {
 	l.block.X = cmp.Or(d.number(tagTileWidth, 0), l.size.X)
 	l.block.Y = min(cmp.Or(d.number(tagTileHeight, 0), d.number(tagRowsPerStrip, 0), l.size.Y), l.size.Y)
 	if d.number(tagPlanar, 1) == planarSeparate {
-		l.planes = l.channels
+		l.planes = l.samples
+	}
+	// Pillow and some cameras pad each pixel with a sample that has no meaning, unlike an alpha channel.
+	l.channels = l.samples
+	extra := d.number(tagExtraSamples, -1)
+	photometric := d.number(tagPhotometric, photometricGrey)
+	isPaddedRGB := photometric == photometricRGB && l.samples == 4 && extra <= 0
+	if isPaddedRGB || photometric == photometricGrey && l.samples == 2 && extra == 0 {
+		l.channels--
 	}
 	return l
+}
+
+// isInFile reports whether the file is long enough for all blocks, and for the list of SubIFDs.
+func (l *tiffLayout) isInFile() bool {
+	for i, offset := range l.offsets {
+		if i >= len(l.lengths) || l.section(int64(offset), int64(l.lengths[i])) == nil {
+			return false
+		}
+	}
+	subIFDs, size := l.field(tagSubIFDs)
+	return len(l.offsets) > 0 && (size == 0 || subIFDs != nil)
 }
 
 // sampleFormats lists the name and the supported bit depths of each SampleFormat.
@@ -113,14 +133,14 @@ func (l *tiffLayout) read(o Options) (pixels, error) {
 func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
 	across := (l.size.X + l.block.X - 1) / l.block.X
 	blocks := across * ((l.size.Y + l.block.Y - 1) / l.block.Y) // blocks per plane
-	if min(len(l.offsets), len(l.lengths))/l.planes < blocks {
+	if min(len(l.offsets), len(l.lengths))/l.planes < blocks || l.samples > l.channels && !l.isInFile() {
 		return pixels{}, fmt.Errorf("%w: TIFF: strips or tiles are missing", ErrDamaged)
 	}
 	p := newPixels(l.size, l.channels)
-	interleaved := l.channels / l.planes
+	interleaved := l.samples / l.planes
 	words := make([]uint64, l.block.X*interleaved)
 	row := make([]byte, (len(words)*l.bits+7)/8)
-	for i := range blocks * l.planes {
+	for i := range blocks * min(l.planes, l.channels) {
 		left := i % across * l.block.X
 		top := i % blocks / across * l.block.Y
 		r, err := decompressors[l.compression](l.section(int64(l.offsets[i]), int64(l.lengths[i])))
@@ -128,8 +148,10 @@ func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
 			_, err = io.ReadFull(r, row)
 			l.unpack(words, row, interleaved)
 			out := p.data[(y*l.size.X+left)*l.channels+i/blocks:]
-			for k, word := range words[:min(l.block.X, l.size.X-left)*interleaved] {
-				out[k*l.planes] = levels.grey(l.value(word))
+			for x := range min(l.block.X, l.size.X-left) {
+				for c, word := range words[x*interleaved:][:min(interleaved, l.channels)] {
+					out[x*l.channels+c] = levels.grey(l.value(word))
+				}
 			}
 		}
 		// Read to the end of the block to verify Deflate's checksum. Skip this for LZW, whose end marker may be
