@@ -41,7 +41,7 @@ linters:
     # Change these rules only together with docs/adr/0001. Tests and their helper packages may import what they need.
     depguard:
       rules:
-        # The domain types and rules need only the standard library.
+        # The domain types and rules need only the standard library, a YAML parser and a decoder of text.
         domain:
           files:
             - "${base-path}/inspection/**"
@@ -51,6 +51,7 @@ linters:
             - $gostd
             - github.com/assay-vision/assay/inspection
             - go.yaml.in/yaml/v3
+            - golang.org/x/text
           deny:
             - pkg: database/sql
             - pkg: net/http

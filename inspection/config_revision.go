@@ -1,7 +1,6 @@
 package inspection
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -160,7 +159,7 @@ func WithBase(base int, yaml []byte) []byte {
 // Without such a line, base is 0. SplitBase also strips any byte order mark, because YAML allows one only at the very
 // start.
 func SplitBase(text []byte) (base int, yaml []byte) {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	text, _ = DecodeText(text) // The parser of the YAML refuses a wrong encoding.
 	m := baseLine.FindSubmatch(text)
 	if m == nil {
 		return 0, text

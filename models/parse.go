@@ -81,6 +81,11 @@ func (d *manifestParser) parse(data []byte) *yaml.Node {
 		d.errorf("", "%d bytes, more than the %d that a manifest may have: is it a manifest?", len(data), maxManifest)
 		return nil
 	}
+	data, err := inspection.DecodeText(data)
+	if err != nil {
+		d.errorf("", "%v", err)
+		return nil
+	}
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, more yaml.Node
 	switch err := dec.Decode(&doc); {

@@ -1,13 +1,11 @@
 package recipe
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +28,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 	if err := checkThresholds(&want.recipe, class, to); err != nil {
 		return nil, err
 	}
-	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	body, _ := inspection.DecodeText(text)
 	tool, class := want.recipe.SplitClassKey(class)
 	e := editor{text: string(body), tool: tool, class: class, newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
@@ -42,7 +40,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 	} else {
 		e.set("reject_at", to.RejectAt, "review_at")
 	}
-	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+	edited := []byte(e.text)
 
 	// Verify the edit: the new text must parse to the same recipe, except for the two thresholds.
 	rules := want.recipe.Tool(tool).Classes
@@ -180,7 +178,7 @@ func WidenRule(text []byte, class string) ([]byte, error) {
 	if len(want.errs) > 0 {
 		return nil, want.errs
 	}
-	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	body, _ := inspection.DecodeText(text)
 	e := editor{text: string(body)}
 	tool, class := want.recipe.SplitClassKey(class)
 	key, _ := child(classesOf((&reader{}).document(body), tool), class)
@@ -189,7 +187,7 @@ func WidenRule(text []byte, class string) ([]byte, error) {
 	}
 	at := e.offset(key)
 	e.replace(at, at+max(strings.IndexByte(e.text[at:], ':'), 0), `"*"`)
-	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+	edited := []byte(e.text)
 
 	rules := want.recipe.Tool(tool).Classes
 	rules["*"] = rules[class]

@@ -1,7 +1,6 @@
 package recipe
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -58,7 +57,7 @@ func SetFlag(text []byte, key string, value bool) ([]byte, error) {
 
 // setScalars sets the key at the end of a path. In a list, a step of the path is the name of an entry.
 func setScalars(text []byte, path []string, written ...string) ([]byte, error) {
-	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	body, _ := inspection.DecodeText(text)
 	e := editor{text: string(body), newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
@@ -89,7 +88,7 @@ func setScalars(text []byte, path []string, written ...string) ([]byte, error) {
 	default:
 		e.replaceScalar(value, written[0])
 	}
-	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+	edited := []byte(e.text)
 
 	var want, got map[string]any
 	_ = yaml.Unmarshal(text, &want)

@@ -1,12 +1,10 @@
 package recipe
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +33,7 @@ func setTopLevel(text []byte, key, written string, change func(*inspection.Recip
 	if len(want.errs) > 0 {
 		return nil, want.errs
 	}
-	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	body, _ := inspection.DecodeText(text)
 	e := editor{text: string(body), newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
@@ -50,7 +48,7 @@ func setTopLevel(text []byte, key, written string, change func(*inspection.Recip
 		indent := strings.Repeat(" ", root.Column-1)
 		e.text = strings.TrimSuffix(e.text, e.newline) + e.newline + indent + key + ": " + written + e.newline
 	}
-	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+	edited := []byte(e.text)
 	change(&want.recipe)
 	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout

@@ -36,7 +36,7 @@ func TestSetThresholdsChangesNothingElse(t *testing.T) {
 		for _, saved := range []func(string) string{strings.Clone, windows} {
 			got, err := recipe.SetThresholds([]byte(saved(editHead+c.before)), "划痕",
 				inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject})
-			if want := saved(editHead + c.after); string(got) != want {
+			if want := strings.TrimPrefix(saved(editHead+c.after), "\ufeff"); string(got) != want {
 				t.Errorf("got %q, %v\nwant %q", got, err, want)
 			}
 		}

@@ -67,7 +67,13 @@ func readYAML(path string) (data []byte, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	return io.ReadAll(io.LimitReader(f, MaxYAML+1))
+	if data, err = io.ReadAll(io.LimitReader(f, MaxYAML+1)); err != nil || len(data) > MaxYAML {
+		return data, err
+	}
+	if data, err = inspection.DecodeText(data); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", inspection.ErrInvalid, path, err)
+	}
+	return data, nil
 }
 
 // openFolder lists the template images in folder, sorted by name. It also returns an os.Root for dir, so that reading

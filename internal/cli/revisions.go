@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -59,14 +58,6 @@ func (f *ChangeFlags) BaseOf(text []byte) int32 {
 	return int32(base)
 }
 
-// CheckUTF8 returns an error if a file's text is not valid UTF-8, which the API requires.
-func CheckUTF8(path string, text []byte) error {
-	if utf8.Valid(text) {
-		return nil
-	}
-	return fmt.Errorf("%s is not in UTF-8: save it with that encoding", path)
-}
-
 // UpdateBaseLine rewrites a file's first line, "# based on revision N", after the file was applied as `revision`. The
 // file can then be edited and applied again. `applied` is the content that was sent to the node. A failure only prints
 // a warning, because the node has already accepted the change.
@@ -75,7 +66,7 @@ func UpdateBaseLine(cmd *cobra.Command, path string, applied []byte, revision in
 		return
 	}
 	now, err := os.ReadFile(path)
-	if err == nil && !bytes.Equal(now, applied) {
+	if err == nil && !bytes.Equal(inspection.PlainText(now), inspection.PlainText(applied)) {
 		err = errors.New("it has changed meanwhile")
 	}
 	if err == nil { // write in place, to keep owner, mode and links

@@ -16,6 +16,8 @@ import (
 	"github.com/knadh/koanf/providers/env/v2"
 	"github.com/knadh/koanf/providers/file"
 	"github.com/knadh/koanf/v2"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // EnvPrefix is the prefix of the environment variables that override the configuration file. A double underscore
@@ -58,7 +60,7 @@ func readKeys(k *koanf.Koanf, path string, environ []string, set []string) (Conf
 func readOwnKeys(k *koanf.Koanf, path string, environ []string, set []string) (Config, error) {
 	cfg := Default()
 	if path != "" {
-		if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {
+		if err := k.Load(file.Provider(path), textParser{yaml.Parser()}); err != nil {
 			if errors.Is(err, fs.ErrNotExist) {
 				return cfg, fmt.Errorf(
 					"configuration file %s does not exist: name another with --config, or leave it out for the defaults",
@@ -273,4 +275,15 @@ func editDistance(a, b string) int {
 		}
 	}
 	return row[len(b)]
+}
+
+// textParser names the remedy for a file in a code page, which the YAML parser would only call invalid.
+type textParser struct{ koanf.Parser }
+
+func (p textParser) Unmarshal(file []byte) (map[string]any, error) {
+	text, err := inspection.DecodeText(file)
+	if err != nil {
+		return nil, err
+	}
+	return p.Parser.Unmarshal(text)
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 
@@ -117,7 +118,12 @@ func (a *authenticator) handlePassword(w http.ResponseWriter, r *http.Request) {
 
 // readLogin decodes the JSON body of an unauthenticated request, up to 16 KiB.
 func readLogin(w http.ResponseWriter, r *http.Request, body any, fields string) error {
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(body); err != nil {
+	text, readErr := io.ReadAll(http.MaxBytesReader(w, r.Body, 16<<10))
+	text, err := inspection.DecodeText(text)
+	if err != nil {
+		return fmt.Errorf("%w: the body: %w", inspection.ErrInvalid, err)
+	}
+	if readErr != nil || json.Unmarshal(text, body) != nil {
 		return fmt.Errorf("%w: the body is not a JSON object with %s", inspection.ErrInvalid, fields)
 	}
 	return nil

@@ -91,7 +91,7 @@ func countTokens(text []byte) (n int) {
 func readLines(r io.Reader) iter.Seq2[inspection.AuditEntry, error] {
 	return func(yield func(inspection.AuditEntry, error) bool) {
 		const maxLineBytes = 64 << 20
-		lines := bufio.NewScanner(r)
+		lines := bufio.NewScanner(inspection.TextReader(r))
 		lines.Buffer(nil, maxLineBytes)
 		for n := 1; lines.Scan(); n++ {
 			e, err := parseLine(lines.Bytes())

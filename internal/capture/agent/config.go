@@ -131,6 +131,9 @@ func Parse(file string, text []byte) (*Config, error) {
 		return nil, err
 	}
 	doc := document(filepath.Base(file))
+	if text, err = inspection.DecodeText(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", doc, err)
+	}
 	root, err := doc.parse(inspection.PlainText(text))
 	if err != nil {
 		return nil, err

@@ -280,7 +280,7 @@ func (t *teaching) isNew() bool { return !t.isActive && t.req.GetDraft() == "" }
 func (t *teaching) findRecipe(ctx context.Context) error {
 	if t.recipeFile != "" {
 		r, text, err := cli.LoadRecipe(t.recipeFile)
-		if err = cmp.Or(err, cli.CheckUTF8(t.recipeFile, text)); err != nil {
+		if err != nil {
 			return err
 		}
 		t.teachRecipe(r, text)

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // file is a parsed Gerber file. It contains nothing that the renderer, gerbv, is known to draw wrongly.
@@ -123,7 +125,7 @@ func checkCommand(code, command string, apertures map[string]bool) error {
 }
 
 func split(text string) (commands []string) {
-	text = strings.Join(strings.Fields(strings.TrimPrefix(text, "\ufeff")), "")
+	text = strings.Join(strings.Fields(string(inspection.PlainText([]byte(text)))), "")
 	for text != "" {
 		var command string
 		if text[0] != '%' {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -260,6 +261,9 @@ func (f importFlags) options() (modelimport.Options, error) {
 		text, err := os.ReadFile(f.labelsFile)
 		if err != nil {
 			return o, fmt.Errorf("read labels: %w", err)
+		}
+		if text, err = inspection.DecodeText(text); err != nil {
+			return o, fmt.Errorf("read labels: %s: %w", f.labelsFile, err)
 		}
 		o.Labels = strings.FieldsFunc(string(text), func(r rune) bool {
 			return r == '\n' || r == '\r'

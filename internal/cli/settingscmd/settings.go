@@ -162,8 +162,8 @@ func applyCommand(a *cli.App) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("read the settings: %w", err)
 				}
-				if err := cli.CheckUTF8(path, text); err != nil {
-					return err
+				if text, err = inspection.DecodeText(text); err != nil {
+					return fmt.Errorf("%s: %w", path, err)
 				}
 				req.Changes = append(req.Changes, &assayv1.SettingsChange{Yaml: string(text), Base: flags.BaseOf(text)})
 			}

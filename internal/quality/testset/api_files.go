@@ -10,11 +10,11 @@ import (
 	"net/http"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -118,7 +118,7 @@ func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assay
 func readNextLabel(part io.Reader, label *assayv1.LabelledFile) error {
 	const maxBytes = 64 << 10
 	text, err := io.ReadAll(io.LimitReader(part, maxBytes))
-	if err = cmp.Or(err, protojson.Unmarshal(text, label)); err != nil {
+	if err = cmp.Or(err, httpjson.Unmarshal(text, label)); err != nil {
 		return fmt.Errorf("%w: field next: %w", inspection.ErrInvalid, err)
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/inspection"
@@ -123,7 +122,7 @@ func readForm(m *multipart.Form, body pb.Message, maxImage int64) (f FormFiles, 
 		return f, fmt.Errorf("%w: the form must have one field besides its files: put the JSON into request",
 			inspection.ErrInvalid)
 	}
-	if err := protojson.Unmarshal([]byte(request[0]), body); err != nil {
+	if err := httpjson.Unmarshal([]byte(request[0]), body); err != nil {
 		return f, fmt.Errorf("%w: field request: %w", inspection.ErrInvalid, err)
 	}
 	for key, headers := range m.File {

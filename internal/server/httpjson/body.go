@@ -20,7 +20,7 @@ const MaxBodyBytes = 4 << 20
 func ReadBody(w http.ResponseWriter, r *http.Request, m proto.Message) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBodyBytes))
 	if err == nil {
-		err = protojson.Unmarshal(body, m)
+		err = Unmarshal(body, m)
 	}
 	if err == nil {
 		return nil
@@ -35,6 +35,15 @@ func ReadBody(w http.ResponseWriter, r *http.Request, m proto.Message) error {
 	//nolint:errorlint // only the message is wanted
 	return fmt.Errorf("%w: the body is not a JSON object with the fields {%s}: %v",
 		inspection.ErrInvalid, strings.Join(names, ", "), err)
+}
+
+// Unmarshal decodes the JSON that a client has sent, which may have a byte-order mark.
+func Unmarshal(body []byte, m proto.Message) error {
+	text, err := inspection.DecodeText(body)
+	if err != nil {
+		return err
+	}
+	return protojson.Unmarshal(text, m)
 }
 
 // Write sends m as a JSON response. Fields with zero values are included, because some zero values carry meaning, such

@@ -2,6 +2,7 @@ package oip
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"math"
@@ -80,7 +81,8 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 		body, rest = body[:n], body[n:]
 	}
 	var m restRequest
-	if err := json.Unmarshal(body, &m); err != nil {
+	body, err := inspection.DecodeText(body)
+	if err = cmp.Or(json.Unmarshal(body, &m), err); err != nil {
 		return Request{}, invalid("the body is not an inference request (%.200v): send uncompressed JSON with inputs",
 			err)
 	}
