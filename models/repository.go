@@ -144,7 +144,7 @@ func (s *snapshot) scan(root Root) error {
 		)
 	}
 	for _, n := range names {
-		if !isDir(root.FS, n.Name()) || strings.HasPrefix(n.Name(), ".") {
+		if !isDir(root.FS, n.Name()) || strings.HasPrefix(n.Name(), ".") || inspection.IsSystemFile(n.Name()) {
 			continue
 		}
 		if err := s.scanModel(root, n.Name()); err != nil && s.broken[n.Name()] == nil {

@@ -64,15 +64,17 @@ type Folder struct {
 }
 
 type folderItem struct {
-	// file is the image's path relative to Folder.dir. It uses slashes, unless it was copied from a CSV row.
+	// file is the image's path relative to Folder.dir.
 	file       string
 	frame      inspection.Frame
 	nameSerial bool // take the serial from the file's name
 	levels     formats.Levels
+	rowErr     error // rowErr says why the image's CSV row is faulty.
 }
 
-// NewFolder lists the images and returns a Folder that reads them. It fails if there are no images or if the CSV is
-// invalid. A CSV error lists the bad rows by line number, including rows whose file is missing or outside the folder.
+// NewFolder lists the images and returns a Folder that reads them. It fails if there are no images, or if the CSV has no
+// valid row, and then lists the rows' faults. Otherwise a faulty row costs only its own image, for which Next returns
+// ErrAcquisition.
 func NewFolder(cfg FolderConfig) (*Folder, error) {
 	maxBytes, err := checkMaxBytes(cfg.MaxBytes)
 	if err != nil {
@@ -155,17 +157,16 @@ func (f *Folder) Skipped() []SkippedFile { return f.skipped }
 // NeedsRecipe reports whether a default recipe is needed, because some image has no recipe from a CSV row.
 func (f *Folder) NeedsRecipe() bool {
 	return slices.ContainsFunc(f.items, func(i folderItem) bool {
-		return i.frame.Recipe == ""
+		return i.frame.Recipe == "" && i.rowErr == nil
 	})
 }
 
 // readTable adds an item for each row of a CSV file. Images in imageNames without a row are recorded as skipped.
 func (f *Folder) readTable(table string, noSerial bool, imageNames []string) error {
-	file, err := os.Open(table)
+	file, err := os.ReadFile(table)
 	if err != nil {
 		return fmt.Errorf("open the table of frames: %w", err)
 	}
-	defer file.Close()
 	rows, columns, err := ReadFramesCSV(file)
 	if err != nil {
 		return fmt.Errorf("table of frames %s: %w", table, err)
@@ -182,19 +183,24 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 	var problems errorList
 	listed := map[string]bool{}
 	for _, row := range rows {
-		if err := f.checkRow(row); err != nil {
-			problems.add(fmt.Errorf("line %d: %w", row.Line, err))
-		}
-		f.items = append(f.items, folderItem{
+		item := folderItem{
 			file:       row.File,
 			frame:      row.Frame,
-			nameSerial: fromName,
+			nameSerial: fromName && row.File != "",
 			levels:     row.Levels,
-		})
-		listed[filepath.ToSlash(filepath.Clean(row.File))] = true
+			rowErr:     row.Err,
+		}
+		if err := f.checkRow(row); err != nil && row.Err == nil {
+			item.rowErr = fmt.Errorf("line %d: %w", row.Line, err)
+		}
+		if item.rowErr != nil {
+			problems.add(item.rowErr)
+		}
+		f.items = append(f.items, item)
+		listed[row.File] = true
 	}
-	if err := problems.err(); err != nil {
-		return fmt.Errorf("table of frames %s: %w", table, err)
+	if !slices.ContainsFunc(f.items, func(item folderItem) bool { return item.rowErr == nil }) {
+		return fmt.Errorf("table of frames %s: %w", table, problems.err())
 	}
 	f.skipped = slices.DeleteFunc(f.skipped, func(s SkippedFile) bool { return listed[s.Name] })
 	for _, name := range imageNames {
@@ -254,6 +260,9 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 		}
 		acq.Frame.Serial = serial
 	}
+	if item.rowErr != nil {
+		return acq, f.itemError(item, faultyRow(item.rowErr))
+	}
 	data, info, err := readImageFile(f.path(item.file), f.maxBytes)
 	if err != nil {
 		return acq, f.itemError(item, err)
@@ -268,6 +277,10 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 		return acq, f.itemError(item, err)
 	}
 	return acq, nil
+}
+
+func faultyRow(err error) error {
+	return fmt.Errorf("its row in the table of frames is faulty: %w", err)
 }
 
 func (f *Folder) itemError(item folderItem, err error) error {

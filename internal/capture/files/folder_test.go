@@ -307,7 +307,42 @@ func TestFolderFollowsItsTable(t *testing.T) {
 	}
 }
 
-func TestFolderChecksAllRowsAtOnce(t *testing.T) {
+func TestAFaultyRowCostsOnlyItsImage(t *testing.T) {
+	table := "file,serial,lot\n1.jpg,S1,\n2.jpg,S2,Geh\xe4use\n\"3.jpg,S3,\n4.jpg,4.00638E+12,\n" +
+		"gone.jpg,S5,\n../6.jpg,S6,\n7.jpg,S7,\n"
+	content := map[string][]byte{FramesCSV: []byte(table)}
+	for _, name := range strings.Fields("1 2 3 4 7") {
+		content[name+".jpg"] = testJPEG(t, 1)
+	}
+	f := openFolder(t, FolderConfig{Dir: writeFiles(t, content)})
+	acqs, bad := drain(t, f)
+	wantNames(t, acqs, "1.jpg", "7.jpg")
+	if len(bad) != 5 || len(f.Skipped()) != 0 {
+		t.Fatalf("got the errors %v, and %v is left out; want five errors", bad, f.Skipped())
+	}
+	wantError(t, bad[0], inspection.ErrInvalid, "2.jpg", "line 3", "save it as UTF-8")
+	wantError(t, bad[1], inspection.ErrInvalid, "3.jpg", "line 4", "quote")
+	wantError(t, bad[2], inspection.ErrInvalid, "4.jpg", "rounded the serial")
+	wantError(t, bad[3], inspection.ErrNotFound, "gone.jpg")
+	wantError(t, bad[4], inspection.ErrInvalid, "leads out")
+}
+
+func TestFolderSkipsWhatSystemsAddSilently(t *testing.T) {
+	content := map[string][]byte{}
+	for _, name := range strings.Fields("a.jpg ._a.jpg Thumbs.db @eaDir/a.jpg/S.jpg sub/#recycle/b.jpg __MACOSX/c.jpg") {
+		content[name] = testJPEG(t, 1)
+	}
+	for _, recursive := range []bool{false, true} {
+		f := openFolder(t, FolderConfig{Dir: writeFiles(t, content), Recursive: recursive})
+		acqs, _ := drain(t, f)
+		wantNames(t, acqs, "a.jpg")
+		if len(f.Skipped()) > 0 {
+			t.Errorf("recursive %t: %v is reported as left out", recursive, f.Skipped())
+		}
+	}
+}
+
+func TestFolderRefusesATableWithoutAValidRow(t *testing.T) {
 	dir := writeFiles(t, map[string][]byte{"a.jpg": testJPEG(t, 1), "sub/b.jpg": testJPEG(t, 1)})
 	table := func(rows string) error {
 		t.Helper()
@@ -318,14 +353,9 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 		_, err := NewFolder(FolderConfig{Dir: dir})
 		return err
 	}
-	err := table("a.jpg\nmissing.jpg\n../out.jpg\n/etc/passwd\nsub\nsub/../../x.jpg\nsub/b.jpg\n")
+	err := table("\nmissing.jpg\n../out.jpg\n/etc/passwd\nsub\nsub/../../x.jpg\n")
 	wantError(t, err, inspection.ErrInvalid, FramesCSV, `line 3: not found: file "missing.jpg"`, "line 4",
 		"../out.jpg", "line 5", "/etc/passwd", "line 6", "line 7", "leads out")
-	for _, fine := range []string{"line 2", "line 8"} {
-		if strings.Contains(err.Error(), fine) {
-			t.Errorf("error names %s, which is fine: %v", fine, err)
-		}
-	}
 	wantError(t, table(""), inspection.ErrNotFound, "no rows")
 	var many strings.Builder
 	for i := range 1000 {

@@ -1,16 +1,15 @@
 package files
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/csv"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
@@ -18,12 +17,18 @@ import (
 
 // FrameRow is one row of a frames.csv.
 type FrameRow struct {
-	Line  int              // the line number in the file; the header is line 1
-	File  string           // the path as written, relative to the image folder
+	Line  int              // the line number in the file, from 1
+	File  string           // the image's path from the image folder, with slashes
 	Frame inspection.Frame // Frame contains the row's metadata, but no image.
 	// Levels converts the image to 8 bits per sample if it has more.
 	Levels formats.Levels
+	// Err says why the row is faulty, and wraps inspection.ErrInvalid. The row's image must then not be judged. Frame has
+	// the cells that are valid, unless it is unclear to which column each cell belongs.
+	Err error
 }
+
+// MaxTitleLines is how many lines may stand above the header of a frames.csv.
+const MaxTitleLines = 50
 
 // frameColumns lists the columns that a frames.csv may have, each with a function that parses a non-empty cell.
 var frameColumns = []struct {
@@ -31,7 +36,7 @@ var frameColumns = []struct {
 	set  func(row *FrameRow, cell string) error
 }{
 	{"file", func(r *FrameRow, s string) error {
-		r.File = s
+		r.File = slashed(s)
 		return nil
 	}},
 	{"serial", textColumn("serial", func(f *inspection.Frame) *string {
@@ -65,11 +70,21 @@ var frameColumns = []struct {
 
 func textColumn(name string, field func(*inspection.Frame) *string) func(*FrameRow, string) error {
 	return func(r *FrameRow, cell string) error {
+		if roundedNumber.MatchString(cell) {
+			return fmt.Errorf("%w: a spreadsheet has rounded the %s to %s, so that different ones would be joined: "+
+				"format the column as text, and enter the numbers again", inspection.ErrInvalid, name, cell)
+		}
 		cell = inspection.CleanName(cell)
-		*field(&r.Frame) = cell
-		return inspection.ValidName(name, cell)
+		err := inspection.ValidName(name, cell)
+		if err == nil {
+			*field(&r.Frame) = cell
+		}
+		return err
 	}
 }
+
+// slashed returns a table's path in the form of a Listing. Windows programs write backslashes.
+func slashed(file string) string { return path.Clean(strings.ReplaceAll(file, `\`, "/")) }
 
 func setEncoder(r *FrameRow, cell string) error {
 	n, err := strconv.ParseInt(cell, 10, 64)
@@ -113,127 +128,148 @@ func FrameColumns() []string {
 }
 
 // ReadFramesCSV parses a frames.csv file, and returns its rows and column names. The file has a header followed by one
-// row per frame. The header uses names from FrameColumns in any order, and only "file" is required. Cells are trimmed,
-// and empty cells are ignored. A byte-order mark and CRLF are accepted.
+// row per frame. The header uses names from FrameColumns in any order and any letter case, and only "file" is required.
+// The header also decides whether commas, semicolons or tabs separate the cells. A title above the header, empty rows,
+// empty columns and empty cells are ignored.
 //
-// Parsing continues after a bad row. The error wraps inspection.ErrInvalid and lists the problems with their line
-// numbers.
-func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
-	in := bufio.NewReader(r)
-	if mark, err := in.Peek(3); err == nil && bytes.Equal(mark, []byte("\uFEFF")) {
-		_, _ = in.Discard(3) // cannot fail after a successful Peek
-	}
-	table := csv.NewReader(in)
-	table.ReuseRecord = true
-	header, err := table.Read()
-	if errors.Is(err, io.EOF) {
-		return nil, nil, fmt.Errorf("%w: the file is empty: write a header row with columns out of %s",
-			inspection.ErrInvalid, strings.Join(FrameColumns(), ", "))
-	} else if err != nil {
-		return nil, nil, csvError(err)
-	}
-	indices, err := readHeader(header)
+// Only a faulty header is an error, which wraps inspection.ErrInvalid. A faulty row has FrameRow.Err instead.
+func ReadFramesCSV(file []byte) (rows []FrameRow, columns []string, err error) {
+	lines := strings.Split(lineBreaks.Replace(string(inspection.PlainText(file))), "\n")
+	h, err := findHeader(lines)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, k := range indices {
-		columns = append(columns, frameColumns[k].name)
-	}
-	var problems errorList
-	for {
-		cells, err := table.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			problems.add(csvError(err))
-			if errors.Is(err, csv.ErrFieldCount) {
-				continue
-			}
-			break // After a syntax error, the parser cannot reliably find the next row.
-		}
-		line, _ := table.FieldPos(0)
-		row, err := readRow(indices, cells)
-		if err != nil {
-			problems.add(fmt.Errorf("line %d: %w", line, err))
+	for i, line := range lines[h.line:] {
+		cells, err := splitCells(line, h.separator)
+		if strings.Join(cells, "") == "" {
 			continue
 		}
-		row.Line = line
+		row := h.readRow(cells, err)
+		row.Line = h.line + i + 1
+		if row.Err != nil {
+			row.Err = fmt.Errorf("line %d: %w", row.Line, row.Err)
+		}
 		rows = append(rows, row)
 	}
-	if err := problems.err(); err != nil {
-		return nil, nil, err
-	}
-	return rows, columns, nil
+	return rows, slices.DeleteFunc(h.columns, func(name string) bool { return name == "" }), nil
 }
 
-// readHeader returns the index in frameColumns of each of the file's columns.
-func readHeader(cells []string) ([]int, error) {
-	allowed := strings.Join(FrameColumns(), ", ")
-	var indices []int
-	for i, cell := range cells {
-		name := strings.TrimSpace(cell)
-		k := slices.Index(FrameColumns(), name)
-		switch {
-		case k < 0 && len(cells) == 1 && strings.Contains(name, ";"):
-			return nil, fmt.Errorf("%w: line 1: the header %q has semicolons: separate columns by commas",
-				inspection.ErrInvalid, name)
-		case k < 0:
-			return nil, fmt.Errorf("%w: line 1: column %d is %q: the columns are %s",
-				inspection.ErrInvalid, i+1, name, allowed)
-		case slices.Contains(indices, k):
-			return nil, fmt.Errorf("%w: line 1: column %d is %q for the second time: leave one of them out",
-				inspection.ErrInvalid, i+1, name)
+// header is the row of a frames.csv that names the columns.
+type header struct {
+	line      int // from 1
+	separator rune
+	columns   []string // A column without a name is "".
+	known     int      // known counts the columns that FrameColumns lists.
+}
+
+// findHeader returns the line and the separator that give the most known columns.
+func findHeader(lines []string) (best header, _ error) {
+	allowed := FrameColumns()
+	for i, line := range lines[:min(len(lines), MaxTitleLines+1)] {
+		for _, separator := range separators {
+			h := header{line: i + 1, separator: separator}
+			h.columns, _ = splitCells(strings.TrimRight(line, string(separator)), separator)
+			for k, cell := range h.columns {
+				if name := columnName(cell); slices.Contains(allowed, name) {
+					h.columns[k] = name
+					h.known++
+				}
+			}
+			if h.known > best.known {
+				best = h
+			}
 		}
-		indices = append(indices, k)
 	}
-	if !slices.Contains(indices, 0) {
-		return nil, fmt.Errorf(
-			"%w: line 1: the column file is missing: add it, with each image's path from the folder; the columns are %s",
-			inspection.ErrInvalid,
-			allowed,
-		)
+	if best.known == 0 {
+		if _, err := inspection.DecodeText([]byte(lines[0])); err != nil {
+			return best, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+		}
+		return best, fmt.Errorf("%w: the file is empty or has no header: write a header row with columns out of %s",
+			inspection.ErrInvalid, strings.Join(allowed, ", "))
 	}
-	return indices, nil
+	return best, best.validate()
 }
 
-func readRow(indices []int, cells []string) (FrameRow, error) {
-	var row FrameRow
-	for i, cell := range cells {
-		cell = strings.TrimSpace(cell)
-		if cell == "" {
+func (h header) validate() error {
+	allowed := strings.Join(FrameColumns(), ", ")
+	for i, name := range h.columns {
+		switch {
+		case name == "":
+		case !slices.Contains(FrameColumns(), name):
+			return fmt.Errorf("%w: line %d: column %d is %.80q: the columns are %s",
+				inspection.ErrInvalid, h.line, i+1, name, allowed)
+		case slices.Contains(h.columns[:i], name):
+			return fmt.Errorf("%w: line %d: column %d is %q for the second time: leave one of them out",
+				inspection.ErrInvalid, h.line, i+1, name)
+		}
+	}
+	if !slices.Contains(h.columns, "file") {
+		return fmt.Errorf("%w: line %d: the column file is missing: add it, with each image's path from the folder; "+
+			"the columns are %s", inspection.ErrInvalid, h.line, allowed)
+	}
+	return nil
+}
+
+// readRow converts the cells of one row. splitErr is the error of splitCells.
+func (h header) readRow(cells []string, splitErr error) (row FrameRow) {
+	if err := cmp.Or(splitErr, h.checkShape(cells)); err != nil {
+		return FrameRow{File: h.guessFile(cells), Err: fmt.Errorf("%w: %w", inspection.ErrInvalid, err)}
+	}
+	for i, name := range h.columns {
+		if cells[i] == "" {
 			continue
 		}
-		if err := frameColumns[indices[i]].set(&row, cell); err != nil {
-			return FrameRow{}, fmt.Errorf("column %d: %w", i+1, err)
+		err := setCell(&row, name, cells[i])
+		if !utf8.ValidString(cells[i]) {
+			err = fmt.Errorf(
+				"%w: the %s is in another encoding than UTF-8: save it as UTF-8",
+				inspection.ErrInvalid,
+				name,
+			)
+		}
+		if err != nil && row.Err == nil {
+			row.Err = fmt.Errorf("column %d: %w", i+1, err)
 		}
 	}
 	if row.File == "" {
-		return FrameRow{}, fmt.Errorf("%w: file is empty: name the image, or delete the row", inspection.ErrInvalid)
+		row.Err = fmt.Errorf("%w: file is empty: name the image, or delete the row", inspection.ErrInvalid)
 	}
-	return row, nil
+	return row
 }
 
-func csvError(err error) error {
-	var p *csv.ParseError
-	if errors.As(err, &p) {
-		switch {
-		case errors.Is(p.Err, csv.ErrFieldCount):
-			return fmt.Errorf(
-				"%w: line %d: the number of columns differs from the header: put cells with a comma in double quotes",
-				inspection.ErrInvalid, p.StartLine,
-			)
-		default:
-			return fmt.Errorf(
-				"%w: line %d, byte %d: %w: put cells with a quote or a comma in double quotes and double the quotes inside",
-				inspection.ErrInvalid,
-				p.Line,
-				p.Column,
-				p.Err,
-			)
+func setCell(row *FrameRow, column, cell string) error {
+	for _, c := range frameColumns {
+		if c.name == column {
+			return c.set(row, cell)
 		}
 	}
-	return fmt.Errorf("read: %w", err)
+	return nil
+}
+
+// checkShape returns an error unless a row has a cell for each column, and text only in the columns that have a name.
+func (h header) checkShape(cells []string) error {
+	fits := len(cells) >= len(h.columns)
+	for i, cell := range cells {
+		fits = fits && (cell == "" || i < len(h.columns) && h.columns[i] != "")
+	}
+	if !fits {
+		return fmt.Errorf("the number of columns differs from the header: write a cell for each column, "+
+			"and put cells with %q in double quotes", h.separator)
+	}
+	return nil
+}
+
+// guessFile returns the image of a row whose cells may have slipped into other columns.
+func (h header) guessFile(cells []string) string {
+	cells = slices.Concat(cells, make([]string, len(h.columns)))
+	file := cells[slices.Index(h.columns, "file")]
+	if at := slices.IndexFunc(cells, formats.HasImageExtension); at >= 0 && !formats.HasImageExtension(file) {
+		file = cells[at]
+	}
+	if file == "" {
+		return ""
+	}
+	return slashed(file)
 }
 
 // maxListedErrors is the maximum number of errors in an errorList. Further errors are usually repeats of the same

@@ -3,10 +3,16 @@ package files
 import (
 	"bytes"
 	"encoding/csv"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -19,8 +25,11 @@ func TestReadFramesCSVNamesEveryFault(t *testing.T) {
 		{"nothing", "", []string{"empty", "header", "file"}},
 		{"only a byte-order mark", "\uFEFF", []string{"empty"}},
 		{"unknown column", "file,seriel,view\n", []string{"line 1", "column 2", `"seriel"`, "captured_at", "work_order"}},
-		{"large letters", "File\n", []string{"column 1", `"File"`}},
-		{"semicolons", "file;serial\n", []string{"semicolons", "commas"}},
+		{"UTF-16 without a byte-order mark", "f\x00i\x00l\x00e\x00", []string{"save it as UTF-8"}},
+		{"a code page", "file,product\na.jpg,Geh\xe4use\n", []string{"line 2", "product", "save it as UTF-8"}},
+		{"rounded serial", "file,serial\na.jpg,4.00638E+12\n", []string{"rounded the serial", "format the column as text"}},
+		{"rounded lot with a comma", "file;lot\na.jpg;4,00638E+12\n", []string{"rounded the lot"}},
+		{"too many cells", "file,lot\na.jpg,1,5\n", []string{"line 2", "number of columns"}},
 		{"column twice", "file,view,view\n", []string{"column 3", "second time"}},
 		{"no file column", "serial,view\n", []string{"column file is missing"}},
 		{"no file", "file,view\n ,top\n", []string{"line 2", "file is empty"}},
@@ -35,17 +44,17 @@ func TestReadFramesCSVNamesEveryFault(t *testing.T) {
 		{"all at once", "file,budget,encoder\na.jpg,x,\nb.jpg\n,1s,1\nc.jpg,,y\n", []string{"line 2", "line 3", "line 4", "line 5", "budget", "encoder"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			rows, _, err := ReadFramesCSV(strings.NewReader(c.csv))
-			wantError(t, err, inspection.ErrInvalid, c.words...)
-			if rows != nil {
-				t.Errorf("%d rows came with the error, want none", len(rows))
+			rows, _, err := ReadFramesCSV([]byte(c.csv))
+			for _, row := range rows {
+				err = errors.Join(err, row.Err)
 			}
+			wantError(t, err, inspection.ErrInvalid, c.words...)
 		})
 	}
 }
 
 func TestReadFramesCSVCountsLinesAsAnEditorDoes(t *testing.T) {
-	rows, columns, err := ReadFramesCSV(strings.NewReader("serial,file\n\n\"a\",1.jpg\n\nb , 2.jpg \n"))
+	rows, columns, err := ReadFramesCSV([]byte("serial,file\n\n\"a\",1.jpg\n\nb , 2.jpg \n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +67,57 @@ func TestReadFramesCSVCountsLinesAsAnEditorDoes(t *testing.T) {
 	}
 }
 
+// savedAs returns a table in one of the forms that spreadsheets write.
+func savedAs(t *rapid.T, records [][]string) []byte {
+	var out bytes.Buffer
+	w := csv.NewWriter(&out)
+	w.Comma = rapid.SampledFrom([]rune(separators)).Draw(t, "separator")
+	before := make([]string, rapid.IntRange(0, 2).Draw(t, "empty columns before"))
+	after := make([]string, rapid.IntRange(0, 2).Draw(t, "empty columns after"))
+	_ = w.Write([]string{rapid.SampledFrom([]string{"", "Line 4, night shift", "File", "sep=;"}).Draw(t, "title")})
+	for i, record := range records {
+		record = slices.Concat(before, record, after)
+		for k := range record {
+			if i == 0 && rapid.Bool().Draw(t, "capitals") {
+				record[k] = strings.ToUpper(strings.ReplaceAll(record[k], "_", " "))
+			}
+		}
+		_ = w.Write(record)
+		if rapid.Bool().Draw(t, "empty row") {
+			_ = w.Write(make([]string, len(record)))
+		}
+	}
+	w.Flush()
+	text := strings.NewReplacer(
+		"\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r"}).Draw(t, "line break"),
+		"/", rapid.SampledFrom([]string{"/", `\`}).Draw(t, "slash"),
+	).Replace(out.String())
+	saved, _ := rapid.SampledFrom([]encoding.Encoding{
+		unicode.UTF8, unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+	}).Draw(t, "encoding").NewEncoder().Bytes([]byte(text))
+	return saved
+}
+
+func TestEveryFormOfATableGivesTheSameRows(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringMatching(`[A-Z0-9ä划][A-Z0-9 ,;"]{0,6}[a-z]`)
+		records := [][]string{{"serial", "file", "work_order"}}
+		for i := range rapid.IntRange(1, 5).Draw(t, "rows") {
+			file := fmt.Sprintf("top/%d.png", i)
+			records = append(records, []string{text.Draw(t, "serial"), file, text.Draw(t, "order")})
+		}
+		rows, columns, err := ReadFramesCSV(savedAs(t, records))
+		got := [][]string{columns}
+		for _, row := range rows {
+			err = errors.Join(err, row.Err)
+			got = append(got, []string{row.Frame.Serial, row.File, row.Frame.WorkOrder})
+		}
+		if err != nil || !slices.EqualFunc(got, records, slices.Equal) {
+			t.Fatalf("got %q, %v; want %q", got, err, records)
+		}
+	})
+}
+
 func FuzzFramesCSV(f *testing.F) {
 	f.Add([]byte("file,serial,view\na.jpg,1,top\n"))
 	f.Add([]byte("\uFEFFfile,encoder,captured_at,budget\r\na.jpg,-1,2026-03-01T08:15:00Z,150ms\r\n"))
@@ -65,13 +125,14 @@ func FuzzFramesCSV(f *testing.F) {
 	f.Add([]byte("file,lot\n\"a\nb\",x\n,\n"))
 	f.Add([]byte("file;lot"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		rows, columns, err := ReadFramesCSV(bytes.NewReader(data))
+		rows, columns, err := ReadFramesCSV(data)
 		if err != nil {
 			if rows != nil || columns != nil {
 				t.Fatalf("%d rows came with error %v", len(rows), err)
 			}
 			return
 		}
+		rows = slices.DeleteFunc(rows, func(row FrameRow) bool { return row.Err != nil })
 		line := 1
 		for _, row := range rows {
 			if row.File == "" || row.Line <= line {
@@ -111,7 +172,7 @@ func wantSameAgain(t *testing.T, rows []FrameRow, columns []string) {
 	if err := w.WriteAll(records); err != nil {
 		t.Fatal(err)
 	}
-	again, _, err := ReadFramesCSV(&out)
+	again, _, err := ReadFramesCSV(out.Bytes())
 	if err != nil || len(again) != len(rows) {
 		t.Fatalf("written again, %d rows became %d, error %v", len(rows), len(again), err)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
@@ -87,7 +88,7 @@ func (l *lister) addFolder(folder string, parents []fs.FileInfo, inMasks bool) e
 		file := filepath.Join(dir, e.Name())
 		mode := modeOfTarget(file, e)
 		switch {
-		case name == FramesCSV:
+		case name == FramesCSV, inspection.IsSystemFile(e.Name()):
 		case isHidden(e.Name()):
 			l.skipImages(name, hidden)
 		case mode.IsDir() && !l.recursive:
@@ -143,6 +144,8 @@ func SkipImages(name, reason string) (skipped []SkippedFile) {
 // reported as such, and all others with the given reason.
 func SkipEntry(name, reason string) []SkippedFile {
 	switch {
+	case inspection.IsSystemFile(filepath.Base(name)):
+		return nil
 	case isHidden(filepath.Base(name)):
 		return SkipImages(name, hidden)
 	case IsMaskFolder(name):
@@ -157,17 +160,18 @@ func SkipEntry(name, reason string) []SkippedFile {
 // imagesBelow returns the paths of the images below root, or "." if root is an image itself. It only looks at file
 // names, so that counting a large folder is fast. A link or an unreadable folder is listed in place of its content.
 func imagesBelow(root string) (names []string) {
-	isImage := func(name string) bool { // macOS stores the attributes of x.png in ._x.png
-		return formats.HasImageExtension(name) && !strings.HasPrefix(filepath.Base(name), "._")
-	}
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
-		if isImage(root) {
+		if formats.HasImageExtension(root) && !inspection.IsSystemFile(filepath.Base(root)) {
 			return []string{"."}
 		}
 		return nil
 	}
 	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, e fs.DirEntry, err error) error {
-		if err != nil || !e.IsDir() && (isImage(name) || modeOfTarget(filepath.Join(root, name), e).IsDir()) {
+		switch isSystemFile := inspection.IsSystemFile(path.Base(name)); {
+		case isSystemFile && e.IsDir():
+			return fs.SkipDir
+		case isSystemFile, err == nil && e.IsDir():
+		case err != nil, formats.HasImageExtension(name), modeOfTarget(filepath.Join(root, name), e).IsDir():
 			names = append(names, name)
 		}
 		return nil

@@ -10,9 +10,10 @@ import (
 )
 
 // HasMaskFolderName reports whether data sets use this name for a folder of masks. MVTec AD, MVTec LOCO and MVTec AD 2
-// use "ground_truth", and Anomalib uses "mask".
+// use "ground_truth", Anomalib uses "mask", and Pascal VOC uses the last two.
 func HasMaskFolderName(name string) bool {
-	return slices.Contains([]string{"ground_truth", "gt", "mask", "masks"}, strings.ToLower(name))
+	names := []string{"ground_truth", "gt", "mask", "masks", "segmentationclass", "segmentationobject"}
+	return slices.Contains(names, strings.ToLower(name))
 }
 
 // IsMaskFolder reports whether dir contains ground-truth masks, which mark where defects are. The folder's name alone

@@ -17,8 +17,9 @@ import (
 // DefaultMaxBytes is the default size limit of an image. It equals a node's default limit.
 const DefaultMaxBytes = 64 << 20
 
-// isHidden reports whether a file name starts with a dot. Programs use such names for temporary files and for metadata.
-func isHidden(name string) bool { return strings.HasPrefix(name, ".") }
+// isHidden reports whether a file name starts with a dot, or is that of a system file. Programs use such names for
+// temporary files and for metadata.
+func isHidden(name string) bool { return strings.HasPrefix(name, ".") || inspection.IsSystemFile(name) }
 
 // FileStem returns a file name without folder and extension, for use as a serial. Invalid UTF-8 bytes, as in GBK or
 // Shift JIS names, are escaped as \xNN. Replacing them all with one character could give two parts the same serial.

@@ -82,6 +82,9 @@ func (w *Watch) decode(
 	if parsed && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
 		return inspection.Image{}, errTrailingZeros
 	}
+	if parsed && row.Err != nil {
+		return inspection.Image{}, &permanentError{faultyRow(row.Err)}
+	}
 	return image, err
 }
 

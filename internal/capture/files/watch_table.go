@@ -3,12 +3,12 @@ package files
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -61,11 +61,16 @@ type tableRow struct {
 	FrameRow
 	copies int  // the number of identical rows in the table
 	last   bool // whether this is the table's final row
+	isOpen bool // whether this is the final row, and no line break follows it
 }
 
 // identifies reports whether r names one specific part, by serial or run_id. Such a row is valid for only one image.
-// Other rows can be reused whenever their file name reappears.
+// Other rows can be reused whenever their file name reappears. A faulty row may have lost its serial, so it is used up by one
+// image too, unless its writer may still complete it.
 func (r tableRow) identifies() bool {
+	if r.Err != nil {
+		return !r.isOpen
+	}
 	return r.Frame.Serial != "" || r.Frame.RunID != ""
 }
 
@@ -76,6 +81,9 @@ func (r tableRow) fingerprint() string {
 	text := fmt.Appendf(nil, "%q %v %v %v", names, f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
 	if f.Encoder != nil {
 		text = fmt.Append(text, " ", *f.Encoder)
+	}
+	if r.Err != nil {
+		text = fmt.Append(text, " ", errors.Unwrap(r.Err)) // without the line number, which may change
 	}
 	return fmt.Sprintf("%s/%08x", f.Serial, crc32.ChecksumIEEE(text))
 }
@@ -108,15 +116,16 @@ func (t *table) read() (text []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("table of frames %s: %w", t.cfg.CSV, err)
 	}
-	rows, columns, err := ReadFramesCSV(bytes.NewReader(text))
+	rows, columns, err := ReadFramesCSV(text)
 	if err != nil {
 		return nil, fmt.Errorf("table of frames %s: %w", t.cfg.CSV, err)
 	}
 	t.serials = slices.Contains(columns, "serial")
 	t.rows = map[string]tableRow{}
 	for i, row := range slices.Backward(rows) {
-		name := path.Clean(filepath.ToSlash(row.File))
+		name := row.File
 		this := tableRow{FrameRow: row, copies: 1, last: i == len(rows)-1}
+		this.isOpen = this.last && !bytes.HasSuffix(bytes.TrimRight(text, "\x00"), []byte("\n"))
 		switch later, known := t.rows[name]; {
 		case !known:
 			t.rows[name] = this
@@ -128,7 +137,7 @@ func (t *table) read() (text []byte, err error) {
 	return text, nil
 }
 
-// refresh reloads the CSV file if it has changed. If the file is invalid, the previous rows stay in use.
+// refresh reloads the CSV file if it has changed. If its header is invalid, the previous rows stay in use.
 func (t *table) refresh(now time.Time) {
 	if t.cfg.CSV == "" {
 		return
@@ -220,7 +229,7 @@ func (t *table) save(states ...*rowState) error {
 func (t *table) mayHaveRow(name string, f *watchedFile) bool {
 	row, listed := t.rows[name]
 	if !row.identifies() {
-		return listed
+		return listed && row.Err == nil
 	}
 	state := t.ledger.states[name]
 	return state != nil && state.Image == "" && t.check(state, f) == nil
@@ -231,6 +240,8 @@ func (t *table) mayHaveRow(name string, f *watchedFile) bool {
 func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, error) {
 	row, listed := t.rows[name]
 	switch {
+	case row.Err != nil && row.isOpen:
+		return FrameRow{}, faultyRow(row.Err)
 	case t.cfg.CSV == "" || listed && !row.identifies():
 		return row.FrameRow, nil
 	case !listed:
@@ -247,7 +258,9 @@ func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, erro
 	case state.Image == "":
 		err = t.check(state, f)
 	}
-	if err != nil {
+	if err != nil && row.Err != nil {
+		return FrameRow{}, fmt.Errorf("%w; also, %w", err, faultyRow(row.Err))
+	} else if err != nil {
 		return FrameRow{}, err
 	}
 	return row.FrameRow, nil

@@ -74,6 +74,7 @@ func (pc *visionPC) wait(seconds int, recorded bool) {
 //   - iN writes image number N to image.jpg, and IN writes it to N.jpg.
 //   - rN replaces the CSV file with a single row that gives image.jpg the serial N.
 //   - aN appends a row with serial N for image.jpg, and AN appends one for N.jpg.
+//   - fN appends a row in Windows-1252 for image.jpg, FN one with a stray quote for N.jpg, and hN half a row.
 func (pc *visionPC) play(script string) {
 	for word := range strings.FieldsSeq(script) {
 		for action := range strings.SplitSeq(word, "+") {
@@ -101,6 +102,8 @@ func (pc *visionPC) act(action string) {
 		pc.writeTable("file,serial,view\n")
 	case "cut": // remove the last row
 		pc.writeTable(pc.table[:strings.LastIndex(strings.TrimSuffix(pc.table, "\n"), "\n")+1])
+	case "complete":
+		pc.writeTable(pc.table + ",top\n")
 	case "label":
 		pc.writeTable("file,serial,view\nimage.jpg,,top\n")
 	default:
@@ -110,7 +113,7 @@ func (pc *visionPC) act(action string) {
 
 func (pc *visionPC) writePart(kind byte, n string) {
 	name := "image.jpg"
-	if kind == 'I' || kind == 'A' {
+	if kind == 'I' || kind == 'A' || kind == 'F' {
 		name = n + ".jpg"
 	}
 	switch row := fmt.Sprintf("%s,%s,top\n", name, n); kind {
@@ -118,6 +121,12 @@ func (pc *visionPC) writePart(kind byte, n string) {
 		pc.writeTable("file,serial,view\n" + row)
 	case 'a', 'A':
 		pc.writeTable(pc.table + row)
+	case 'f':
+		pc.writeTable(pc.table + strings.Replace(row, "top", "\xfcber", 1))
+	case 'F':
+		pc.writeTable(pc.table + `"` + row)
+	case 'h':
+		pc.writeTable(pc.table + strings.TrimSuffix(row, ",top\n"))
 	default:
 		data := testJPEG(pc.T, uint64(n[0]))
 		pc.images[string(data)] = n
@@ -132,6 +141,13 @@ func TestWatchAssignsRowToOneImage(t *testing.T) {
 	}{
 		{name: "rows after their images", script: "i1 r1 i2 r2 i3 r3", want: "1=1 2=2 3=3"},
 		{name: "rows before their images", script: "r1 i1 r2 i2 r3 i3", want: "1=1 2=2 3=3"},
+		{name: "a faulty row before its image", script: "a1 i1 f2 i2 a3 i3", want: "1=1 gap 3=3"},
+		{name: "a faulty row after its image", script: "i1 a1 i2 f2 i3 a3", want: "1=1 gap 3=3"},
+		{name: "two faulty rows", script: "f1 i1 f1 i2 a3 i3", want: "gap gap 3=3"},
+		{name: "an unused row does not replace a faulty one", script: "a1 f2 i2", want: "gap"},
+		{name: "a row without a serial does not replace a faulty one", script: "label f2 i2", want: "gap"},
+		{name: "a stray quote", script: "A1+I1 F2+I2 A3+I3", want: "1=1 gap 3=3"},
+		{name: "a row that is written in two steps", script: "i1+h1 complete", want: "1=1"},
 		{name: "both at once", script: "i1+r1 r2+i2 i3+r3", want: "1=1 2=2 3=3"},
 		{name: "appended rows", script: "i1 a1 i2 a2 i3 a3", want: "1=1 2=2 3=3"},
 		{name: "a retest under an appended row", script: "i1 a1 i2 a1", want: "1=1 2=1"},

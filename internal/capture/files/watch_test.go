@@ -276,7 +276,9 @@ func TestWatchFollowsItsTable(t *testing.T) {
 	if f := b.want("a.jpg")[0].Frame; f.Serial != "S-1" || f.View != "top" {
 		t.Errorf("serial %q, view %q; want the row's", f.Serial, f.View)
 	}
-	write("a.jpg,S-1,top\nb.jpg,\"S\n") // Simulate a half-written row.
+	if err := os.WriteFile(table, []byte("file,ser"), 0o644); err != nil { // Simulate a half-written header.
+		t.Fatal(err)
+	}
 	b.want()
 	write("a.jpg,S-1,top\nb.jpg,S-2,side\n")
 	b.want() // a row is used only after two scans have seen it

@@ -22,7 +22,7 @@ type tiffLayout struct {
 	offsets, lengths       []int // the position and length of each block in the file
 	samples, planes        int   // samples counts all samples of a pixel.
 	channels               int   // channels counts the samples of a pixel that are not ignored.
-	bits, format           int // the BitsPerSample and SampleFormat tags
+	bits, format           int   // the BitsPerSample and SampleFormat tags
 	compression, predictor int
 }
 
