@@ -41,6 +41,7 @@ type frameTask struct {
 	lighting   string     // lighting, if not empty, describes how the lighting differs from the training images.
 	meanColour [3]float64 // meanColour is measured only if the model knows the lighting of its training images.
 	answer     decode.Answer
+	scene      inspection.Scene // scene is nil unless the recipe measures the objects of a taught detector.
 	timings    inspection.Timings
 	reduction  reduction
 
@@ -99,11 +100,23 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 		if i == 0 {
 			s.place = place
 		}
+		if i == 0 && s.in.recipe.Objects.Background != nil {
+			s.scene = sceneOf(t.imaging, spec, place, s.view(), nil)
+		}
 	}
 	s.keepInput(t)
 	s.filled = time.Now()
 	s.timings.ComputeInput = s.filled.Sub(decoded)
 	return nil
+}
+
+// view says where the model's input was cut from the frame. It is zero if the model sees the whole frame.
+func (s *frameTask) view() cropView {
+	if s.locator == nil {
+		return cropView{}
+	}
+	size := inspection.Size{Width: s.facts.Width, Height: s.facts.Height}
+	return cropView{area: s.locator.Bounds(), part: *s.facts.Pose, frame: size}
 }
 
 // imageFor returns the buffer that holds the decoded frame on worker t.
@@ -268,11 +281,12 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		Lighting:        s.lighting,
 		Distributions:   s.distributions,
 		Sorted:          s.answer.Sorted,
+		InputPixel:      inputPixel(s.place),
+		Output:          s.scene,
 	}
 	scores := s.answer.Heatmap
 	if s.locator != nil {
-		size := inspection.Size{Width: facts.Width, Height: facts.Height}
-		view := cropView{area: s.locator.Bounds(), part: *facts.Pose, frame: size}
+		view := s.view()
 		if err := view.observationToFrame(&o, job.Recipe.ReportAt); err != nil {
 			return inspection.Judgement{}, err
 		}
@@ -284,6 +298,9 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		return inspection.Judgement{}, err
 	}
 	ruling := job.Recipe.Judge(o)
+	if job.Trial != nil && job.Trial != DiscardTrial {
+		job.Trial.Observation = o
+	}
 	if s.in.model.lighting.IsSet() && showsLighting(&ruling) {
 		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
 	}

@@ -232,21 +232,13 @@ func checkObjectModels(r *inspection.Recipe, sources []*models.Model) (errs []er
 	return errs
 }
 
-// FinderEngine is the piece of an Engine that an ObjectFinder needs.
-type FinderEngine interface {
-	Prepare(context.Context, *inspection.Recipe) (inspection.ModelRef, error)
-	Release(*inspection.Recipe, inspection.ModelRef)
-	Inspect(context.Context, inspection.Job) (inspection.Judgement, error)
-}
-
 // ObjectFinder finds the objects for which a region stands, exactly as inspection does, but without checking them. It
 // is for teaching, and works beside a running line. locate.Cutter.ObjectCrops cuts the objects out. An ObjectFinder is
 // safe for concurrent use.
 type ObjectFinder struct {
-	engine          FinderEngine
-	recipe, finding *inspection.Recipe
-	region          inspection.Region
-	model           inspection.ModelRef
+	*Observer
+	recipe *inspection.Recipe
+	region inspection.Region
 }
 
 // NewObjectFinder prepares the finder of the named region. The region's own model need not exist. The error wraps
@@ -264,8 +256,8 @@ func NewObjectFinder(
 			region,
 		)
 	}
-	f := &ObjectFinder{engine: engine, recipe: r, finding: r.ForFinding(r.Regions[at]), region: r.Regions[at]}
-	if f.model, err = engine.Prepare(ctx, f.finding); err != nil {
+	f := &ObjectFinder{recipe: r, region: r.Regions[at]}
+	if f.Observer, err = NewObserver(ctx, engine, r.ForFinding(f.region)); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -275,30 +267,12 @@ func NewObjectFinder(
 // Engine.Inspect. If the finder could not search the frame, as for a wrong image size, the error wraps
 // inspection.ErrNotLocated.
 func (f *ObjectFinder) Find(ctx context.Context, frame inspection.Frame) ([]inspection.Object, inspection.Size, error) {
-	trial := &inspection.Trial{}
-	frame.Simulated = true // This keeps the frame out of the lighting statistics for production.
-	job := inspection.Job{
-		Frame:    frame,
-		Recipe:   f.finding,
-		Model:    f.model,
-		Priority: inspection.PriorityBulk,
-		Trial:    trial,
-	}
-	j, err := f.engine.Inspect(ctx, job)
+	o, j, err := f.Observe(ctx, frame)
 	if err != nil {
 		return nil, inspection.Size{}, err
 	}
 	if len(j.Regions) == 0 || j.Regions[0].Verdict == inspection.Undetermined {
 		return nil, inspection.Size{}, fmt.Errorf("%w: %s", inspection.ErrNotLocated, j.Detail)
 	}
-	return f.recipe.ObjectsOf(
-			f.region,
-			trial.Observation,
-		), inspection.Size{
-			Width:  j.Facts.Width,
-			Height: j.Facts.Height,
-		}, nil
+	return f.recipe.ObjectsOf(f.region, o), inspection.Size{Width: j.Facts.Width, Height: j.Facts.Height}, nil
 }
-
-// Close releases the finder's model. It must be called once.
-func (f *ObjectFinder) Close() { f.engine.Release(f.finding, f.model) }

@@ -275,6 +275,9 @@ func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 		}
 		t.place = place
 		t.keepInput(th.imaging)
+		if t.frame.in.recipe.Tools[t.region.Tool].Objects.Background != nil {
+			t.output.Output = sceneOf(th.imaging, spec, place, t.view(), t.region.Polygon)
+		}
 		if t.output.InputMismatch, err = t.model.checkDomain(th.imaging, template, crop, imaging.Shift{}); err != nil {
 			return err
 		}
@@ -301,7 +304,7 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 	o.AnomalyLabels = anomalyLabels(&t.model.source.Manifest)
 	o.CrossClassIoU = t.model.agnosticIoU
 	o.Classifies = t.model.source.Manifest.Task == models.TaskClassify
-	o.InputPixel = inspection.Point{X: 1 / t.place.ScaleX, Y: 1 / t.place.ScaleY}
+	o.InputPixel = inputPixel(t.place)
 	o.TruncationScore = t.answer.TruncatedAt
 	o.Lighting = t.lighting
 	err = t.view().observationToFrame(o, t.frame.in.recipe.ReportAt)

@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
-	"slices"
 )
 
 // DetectorUse says what a recipe does with the boxes of a taught detector. It is empty for any other model. See ADR
@@ -84,67 +82,6 @@ func (l *PartLabels) Digest() string {
 		fmt.Fprintf(hash, "%v %q\n", part.Box, part.Class)
 	}
 	return hex.EncodeToString(hash.Sum(nil)[:6])
-}
-
-// countedClasses returns the sorted classes whose rules have Expect.
-func (t Tool) countedClasses() []string {
-	classes := slices.Sorted(maps.Keys(t.Classes))
-	return slices.DeleteFunc(classes, func(class string) bool { return t.Classes[class].Expect == nil })
-}
-
-// countNames returns the names of the values in which a taught detector's counts are recorded.
-func (t Tool) countNames() (names []string) {
-	for _, class := range t.countedClasses() {
-		names = append(names, ObjectsOfClass(class))
-	}
-	return names
-}
-
-// countDoubtful returns the number of a class's boxes that score from rule.DoubtfulAt up to rule.PresentAt, and that do
-// not merely repeat one of the counted objects.
-func (c *evaluation) countDoubtful(counted []singleObject, class string, rule ClassRule) (n int) {
-	for _, d := range c.kept {
-		isDoubtful := rule.DoubtfulAt > 0 && reaches(d.Score, rule.DoubtfulAt) && !reaches(d.Score, rule.PresentAt)
-		isSame := func(o singleObject) bool { return o.Box.Overlap(d.Box) >= duplicateOverlap }
-		if d.Class == class && isDoubtful && c.containsCentre(d) && c.admits(d, rule) &&
-			!slices.ContainsFunc(counted, isSame) {
-			n++
-		}
-	}
-	return n
-}
-
-// judgeCount compares the number of objects of a class with rule.Expect. The true number lies between `found` and
-// `possible`, which includes the doubtful boxes. If the verdict depends on those boxes, it is REVIEW.
-func (c *evaluation) judgeCount(class string, rule ClassRule, found, possible int) {
-	expected := *rule.Expect
-	if expected.Min <= found && possible <= expected.Max {
-		return
-	}
-	d := c.regionDefect(ClassSurplus)
-	if found < expected.Min {
-		d.Class = ClassMissing
-	}
-	d.Code = rule.Code
-	d.Severity = rule.Severity
-	d.Count = &WrongCount{Class: class, Found: found, Expected: expected}
-	note := fmt.Sprintf("%d of class %s found, %v expected", found, class, expected)
-	if found <= expected.Max && expected.Min <= possible {
-		d.Verdict = Review
-		note += fmt.Sprintf(", and %d more are doubtful", possible-found)
-		if d.Class == ClassSurplus {
-			d.Count.Found = possible
-		}
-	}
-	c.call(d, note)
-}
-
-func countValue(class string, found int, expected Count) Value {
-	v := Value{Name: ObjectsOfClass(class), Number: new(float64(found)), Min: new(float64(expected.Min))}
-	if expected.Max != NoMaximum {
-		v.Max = new(float64(expected.Max))
-	}
-	return v
 }
 
 // recordWholeImageCounts gives the counts of a recipe without tools the region WholeImage, because every value belongs

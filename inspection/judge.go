@@ -46,6 +46,8 @@ import (
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
 //	doubtful boxes decide whether a count is wrong       REVIEW        DEFECT
+//	only limits that teaching has offered admit a count  REVIEW        DEFECT
+//	something stands out between a detector's boxes      REVIEW        DEFECT
 //	a classifier's good classes score too low            REVIEW        DEFECT, with the likeliest other class
 //	a Classifier's class may not pass in its region          FAIL          DEFECT
 //	a Classifier's answer is unsure                          REVIEW, FAIL  DEFECT
@@ -242,7 +244,7 @@ func (c *evaluation) evaluateCandidates(o Observation) {
 // completeOutput applies the rules that need all of a model's detections at once, such as removing overlaps.
 func (c *evaluation) completeOutput(o Observation) {
 	c.suppressOverlaps(o.CrossClassIoU)
-	c.checkExpected(o)
+	c.checkParts(o)
 	for _, distribution := range o.Distributions {
 		c.checkIgnoredScore(distribution)
 	}

@@ -272,88 +272,6 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 	c.callPlaces(result)
 }
 
-// checkExpected reports a defect for each class with too few or too many objects. It must run after suppressOverlaps,
-// so that one object is not counted in two classes.
-func (c *evaluation) checkExpected(o Observation) {
-	if !c.geometryValid {
-		return
-	}
-	classes := c.tool.countedClasses()
-	objects := c.expectedObjects(o, classes)
-	for _, class := range classes {
-		rule := c.tool.Classes[class]
-		found := c.count(objects, class, rule)
-		if o.AnomalyLabels != nil && !slices.Contains(o.AnomalyLabels, class) {
-			found = c.countGoodAppearance(o, rule)
-		}
-		if c.tool.Detector != "" {
-			c.values = append(c.values, countValue(class, found, *rule.Expect))
-		}
-		c.judgeCount(class, rule, found, found+c.countDoubtful(objects, class, rule))
-	}
-}
-
-// expectedObjects returns the objects of the given classes, each with one box, and reports those whose class is
-// ambiguous. It leaves that report to the check of each object if there is one.
-func (c *evaluation) expectedObjects(output Observation, classes []string) (objects []singleObject) {
-	if len(classes) == 0 {
-		return nil
-	}
-	presentAt := 1.0
-	for _, class := range classes {
-		presentAt = min(presentAt, c.tool.Classes[class].PresentAt)
-	}
-	isExpected := func(d Defect) bool { return slices.Contains(classes, d.Class) }
-	present := slices.DeleteFunc(slices.Clone(c.kept), func(d Defect) bool {
-		rule, _ := c.tool.Rule(d.Class)
-		if !isExpected(d) {
-			rule.PresentAt = presentAt
-		}
-		return !rule.Ignore || !reaches(d.Score, rule.PresentAt) || !c.containsCentre(d) || !c.largeEnough(rule, d)
-	})
-	// The answers of a classifier all have the same box, and its classes do not exclude each other in every model.
-	if output.Classifies {
-		for _, d := range present {
-			objects = append(objects, singleObject{Defect: d})
-		}
-		return objects
-	}
-	objects = singleObjects(present, isExpected)
-	for _, o := range objects {
-		checks := func(g Region) bool {
-			return g.Each != nil && c.region != nil && g.Each.Of == c.region.Name && g.Each.HandsOn(o.Class)
-		}
-		if o.otherClass != "" && c.admits(o.Defect, c.tool.Classes[o.Class]) &&
-			!slices.ContainsFunc(c.recipe.Regions, checks) {
-			c.callAmbiguous(o.Box, o.Class, o.otherClass)
-		}
-	}
-	return objects
-}
-
-// count returns the number of objects of a class, for comparison with rule.Expect. It normally leaves out objects in
-// excluded areas. If the total with those objects exceeds Expect.Max, it returns that total, so that an excluded area
-// cannot hide a surplus.
-func (c *evaluation) count(objects []singleObject, class string, rule ClassRule) int {
-	var all, admitted int
-	for _, o := range objects {
-		d := o.Defect
-		if d.Class != class {
-			continue
-		}
-		if c.assignIncluded(&d) {
-			all++
-		}
-		if c.admits(d, rule) {
-			admitted++
-		}
-	}
-	if all > rule.Expect.Max {
-		return all
-	}
-	return admitted
-}
-
 // admits reports whether detection d reaches the minimum size and lies in an area that is inspected.
 func (c *evaluation) admits(d Defect, rule ClassRule) bool {
 	return c.largeEnough(rule, d) && c.assignRegion(&d)
@@ -420,6 +338,10 @@ func (c *evaluation) checkTruncation(truncationScore float64) {
 		from, matters := rule.ReviewAt, !rule.Ignore
 		if rule.Expect != nil {
 			from, matters = cmp.Or(rule.DoubtfulAt, rule.PresentAt), rule.Expect.Max != NoMaximum
+		}
+		if total := c.tool.Objects.Total; rule.Ignore && total != nil && total.Max != NoMaximum {
+			counting := c.tool.countingRule(class)
+			from, matters = cmp.Or(counting.DoubtfulAt, counting.PresentAt), true
 		}
 		if matters && reaches(truncationScore, from) {
 			c.refuse(ReasonModelOutput,

@@ -91,7 +91,8 @@ func (k KnownDefect) Misses(j *Judgement) (parts, missed int) {
 // uses a model, all tools that do not use one.
 func (j *Judgement) IsAuxiliary(d Defect) bool {
 	withoutModel := func(g RegionResult) bool { return g.Name == d.Region && g.Model.Name == "" }
-	isWrongNumber := d.ValueName() == ValueObjects || d.Count != nil && d.Object == 0 && j.ChecksObjects()
+	isWrongNumber := d.ValueName() == ValueObjects ||
+		(d.Count != nil || d.isForeign()) && d.Object == 0 && j.ChecksObjects()
 	return IsCodeFault(d.Class) || d.isByObjectRule() || isWrongNumber ||
 		j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
 }

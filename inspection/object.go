@@ -76,9 +76,12 @@ type Object struct {
 	Score float64
 	// OtherClass is a second class that the detector has given to the same object. It is usually empty.
 	OtherClass string
-	// GreyLevel is the object's median grey level, from 1 to 255, in the light for which the finder was set up. It is 0
+	// GreyLevel is the object's typical grey level, from 1 to 255, in the light for which the finder was set up. It is 0
 	// if the finder does not measure it.
 	GreyLevel float64
+	// Silhouette is the area of the convex hull of what stands out within a taught detector's box, in square px. It is 0
+	// for other finders.
+	Silhouette float64
 	// Touches is true if the finder has separated the object from a neighbour that it touches.
 	Touches bool
 
@@ -158,28 +161,33 @@ func (r *Recipe) ObjectsOf(g Region, o Observation) (objects []Object) {
 		return nil
 	}
 	tool := r.Tools[finder.Tool]
-	reach := Point{
-		X: max(borderReach, detectorReach*output.InputPixel.X),
-		Y: max(borderReach, detectorReach*output.InputPixel.Y),
-	}
+	var foreground Foreground
 	if checker, finds := tool.Checker.(Finder); finds {
 		objects = slices.Clone(checker.Objects(output.Output))
 	} else {
 		c := &evaluation{recipe: r, tool: tool, region: &finder, view: o.View, facts: o.Facts, scale: r.Scale(o.View)}
 		objects = c.detectedObjects(g.Each, output)
-		finder.Polygon = BoxOf(finder.Rect()).Polygon() // A model sees the whole rectangle around its region.
+		foreground = c.foreground(output)
+		finder = c.searchedArea()
 	}
 	for i := range objects {
-		object := &objects[i]
-		cut := object.sidesReached(finder, o.Facts, Point{X: borderReach, Y: borderReach})
-		near := cut | object.sidesReached(finder, o.Facts, reach)
-		onlyIgnoredSides := near&^g.Each.IgnoreBorder == 0
-		object.AtBorder = cut != 0 || !onlyIgnoredSides
-		object.Ignored = cut != 0 && onlyIgnoredSides && object.Extent() <= g.Each.MaxLengthPx
-		object.MayBeCut = near != 0 && !object.AtBorder
+		objects[i].markBorder(finder, o.Facts, output.InputPixel, g.Each.IgnoreBorder, g.Each.MaxLengthPx)
+		objects[i].measure(foreground)
 	}
 	sortIntoRows(objects)
 	return objects
+}
+
+// markBorder sets the fields AtBorder, Ignored and MayBeCut for an object that was found in the given area. The argument
+// inputPixel is Observation.InputPixel, and the last two arguments are as in ObjectRule.
+func (o *Object) markBorder(area Region, facts *ImageFacts, inputPixel Point, ignored Sides, maxLengthPx float64) {
+	reach := Point{X: max(borderReach, detectorReach*inputPixel.X), Y: max(borderReach, detectorReach*inputPixel.Y)}
+	cut := o.sidesReached(area, facts, Point{X: borderReach, Y: borderReach})
+	near := cut | o.sidesReached(area, facts, reach)
+	onlyIgnoredSides := near&^ignored == 0
+	o.AtBorder = cut != 0 || !onlyIgnoredSides
+	o.Ignored = cut != 0 && onlyIgnoredSides && o.Extent() <= maxLengthPx
+	o.MayBeCut = near != 0 && !o.AtBorder
 }
 
 // sortIntoRows sorts objects in reading order. An object continues the row of the next higher object if the two share
@@ -326,14 +334,24 @@ func (r *Recipe) NumberNames(g Region) []string {
 // model of g does not exist yet. It decodes frames in colour, as a taught model does.
 func (r *Recipe) ForFinding(g Region) *Recipe {
 	finder := r.FinderOf(g)
-	tool := r.Tools[finder.Tool]
-	tool.Colour = true
+	return r.onlyRegions(finder.Tool, finder.Name, func(other Region) bool { return other.Name == finder.Name })
+}
+
+// onlyRegions returns a copy of the recipe in which only the wanted regions of one tool are checked. The suffix tells
+// the copy's digest from that of r.
+func (r *Recipe) onlyRegions(name, suffix string, isWanted func(Region) bool) *Recipe {
 	one := *r
-	one.Digest += "/" + finder.Name
-	one.Tools = map[string]Tool{finder.Tool: tool}
-	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(other Region) bool {
-		return other.Tool != "" && other.Name != finder.Name
-	})
+	one.Digest += "/" + suffix
 	one.Keep = KeepPolicy{}
+	if name == "" {
+		return &one
+	}
+	tool := r.Tools[name]
+	tool.Colour = true
+	one.Tools = map[string]Tool{name: tool}
+	one.Regions = slices.DeleteFunc(
+		slices.Clone(r.Regions),
+		func(g Region) bool { return g.Tool != "" && !isWanted(g) },
+	)
 	return &one
 }

@@ -19,11 +19,14 @@ const (
 	// MeasureSolidity is the area divided by that of the convex hull. It drops if two parts touch.
 	MeasureSolidity  ObjectMeasure = "object_solidity"
 	MeasureGreyLevel ObjectMeasure = "object_grey_level" // MeasureGreyLevel is Object.GreyLevel.
+	// MeasureSilhouette is Object.Silhouette. It shows a broken part, to which a detector gives nearly the box of a whole
+	// part.
+	MeasureSilhouette ObjectMeasure = "object_silhouette"
 )
 
 // ObjectMeasures returns all measures, in the order in which an object is checked.
 func ObjectMeasures() []ObjectMeasure {
-	return []ObjectMeasure{MeasureArea, MeasureLength, MeasureSolidity, MeasureGreyLevel}
+	return []ObjectMeasure{MeasureArea, MeasureLength, MeasureSolidity, MeasureSilhouette, MeasureGreyLevel}
 }
 
 // Range is a range of numbers, both ends included.
@@ -33,7 +36,9 @@ type Range struct{ Min, Max float64 }
 // sees a crop that has been scaled to its input. See ADR 0193.
 type ObjectRanges struct {
 	// Class is the SortClass.Number of the objects that are meant. The number 0 means all other objects.
-	Class  int
+	Class int
+	// Label is the detector's class that is meant, in DetectorRules. The empty label means all other objects.
+	Label  string
 	Limits map[ObjectMeasure]Range // A measure without an entry is not checked.
 }
 
@@ -51,6 +56,8 @@ func (o Object) Measure(m ObjectMeasure) Value {
 		v.Number, v.Unit = Rounded(o.Extent(), 1), "px"
 	case m == MeasureSolidity && len(o.Outline) > 0 && area > 0:
 		v.Number = Rounded(min(area/ConvexHull(o.Outline).Area(), 1), 3)
+	case m == MeasureSilhouette && o.Silhouette > 0:
+		v.Number, v.Unit = Rounded(o.Silhouette, 0), "px²"
 	case m == MeasureGreyLevel && o.GreyLevel > 0:
 		v.Number = Rounded(o.GreyLevel, 0)
 	}
@@ -87,23 +94,42 @@ func (c *evaluation) checkRanges(o Object) {
 		return // The classifier stops the object anyway.
 	}
 	ranges, _ := c.region.Each.RangesOf(class)
+	if v := ranges.FaultOf(o); v != nil {
+		c.callOutOfRange(c.regionDefect(v.Fault()), *v)
+	}
+}
+
+// FaultOf returns the first measure of object o that is outside its range, or nil if there is none.
+func (r ObjectRanges) FaultOf(o Object) *Value {
 	for _, m := range ObjectMeasures() {
-		limits, isLimited := ranges.Limits[m]
+		limits, isLimited := r.Limits[m]
 		if !isLimited {
 			continue
 		}
 		v := o.Measure(m)
 		v.Min, v.Max = &limits.Min, &limits.Max
 		// An object that the border may have cut is often too small, but it is never too large.
-		if fault := v.Fault(); fault == ClassAboveLimit || fault != "" && !o.MayBeCut {
-			d := c.regionDefect(fault)
-			d.Verdict = Review
-			d.Value = &v
-			c.call(d, v.String())
-			return
+		if fault := v.Fault(); fault == ClassAboveLimit || fault != "" && !o.MayBeCut && !o.AtBorder {
+			return &v
 		}
 	}
+	return nil
 }
+
+// callOutOfRange reports defect d for an object whose measure v is outside its range.
+func (c *evaluation) callOutOfRange(d Defect, v Value) {
+	d.Verdict = Review
+	d.Value = &v
+	c.call(d, v.String())
+}
+
+// hasScore reports whether the score of d comes from a model, provided that its tool has one.
+func (d Defect) hasScore() bool {
+	return d.Count == nil && d.Value == nil && !d.isByObjectRule() && !d.isForeign()
+}
+
+// isForeign reports whether d marks what has stood out between a detector's boxes.
+func (d Defect) isForeign() bool { return d.Class == ClassUnknownObject || d.Class == ClassMoreDefects }
 
 // isByObjectRule reports whether d is about an object's place, size or boxes, so that no check of the object's crop has
 // reported it.

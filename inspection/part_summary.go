@@ -147,7 +147,7 @@ func (s *PartSummary) addCause(j *Judgement) {
 
 // thresholdOf returns the threshold that a called defect has reached, or 0 if no threshold decided. r may be nil.
 func (r *Recipe) thresholdOf(d Defect) float64 {
-	if r == nil || d.Value != nil || d.Count != nil || d.isByObjectRule() {
+	if r == nil || !d.hasScore() {
 		return 0
 	}
 	switch rule, _ := r.Tool(d.Tool).Rule(d.Class); {

@@ -27,6 +27,7 @@ type Recipe struct {
 	Classifier *ClassifierRules
 	// Detector is set if Model is a taught detector.
 	Detector DetectorUse
+	Objects  DetectorRules // Objects is zero unless Model is a taught detector that counts.
 
 	// CameraSettings contains settings such as exposure for each view. The key "*" covers all other views. Use
 	// SettingsFor to look up a view.
@@ -303,6 +304,9 @@ type ClassRule struct {
 	// defects, so setting Expect implies Ignore.
 	Expect    *Count
 	PresentAt float64 // PresentAt is the minimum score at which an object counts towards Expect.
+	// Offered, if not nil, is a wider range that teaching has offered in place of Expect. Until a person accepts it, an
+	// image that only the offered ranges admit gives REVIEW.
+	Offered *Count
 	// DoubtfulAt is the minimum score of a box that may be an object. A count gives REVIEW if such boxes would change its
 	// verdict. The value 0 means that no box is doubtful.
 	DoubtfulAt float64

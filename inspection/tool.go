@@ -35,6 +35,7 @@ type Tool struct {
 	Classifier *ClassifierRules
 	// Detector is set if the model is a taught detector.
 	Detector DetectorUse
+	Objects  DetectorRules // Objects is zero unless the model is a taught detector of parts.
 	// Classes contains the rules that decide which of the model's detections are defects, as in Recipe.Classes.
 	Classes  map[string]ClassRule
 	Identity IdentityRule // Identity says how to use a serial or lot that the tool reads from the image.
@@ -99,8 +100,7 @@ func (r *Recipe) Outdated() (p Problem) {
 // count, a barcode fault, an out-of-limits measurement, an object at the border or with two classes, or a Classifier's answer.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]
-	isMeasured := d.Count != nil || d.Value != nil || d.isByObjectRule()
-	return !isMeasured && r.Classifier == nil && (!known || len(t.Classes) > 0)
+	return d.hasScore() && r.Classifier == nil && (!known || len(t.Classes) > 0)
 }
 
 // NoMaximum is the value of Count.Max that means no upper limit.
@@ -227,7 +227,13 @@ func (r *Recipe) ModelTools() []string {
 // Tool returns a tool by its name. The name "" stands for the recipe's own model and classes.
 func (r *Recipe) Tool(name string) Tool {
 	if name == "" {
-		return Tool{Model: r.Model, Classes: r.Classes, Classifier: r.Classifier, Detector: r.Detector}
+		return Tool{
+			Model:      r.Model,
+			Classes:    r.Classes,
+			Classifier: r.Classifier,
+			Detector:   r.Detector,
+			Objects:    r.Objects,
+		}
 	}
 	return r.Tools[name]
 }
@@ -278,6 +284,7 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	one.Classes = r.Tools[name].Classes
 	one.Classifier = r.Tools[name].Classifier
 	one.Detector = r.Tools[name].Detector
+	one.Objects = r.Tools[name].Objects
 	one.Tools = nil
 	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
 		return g.Tool != "" && g.Tool != name

@@ -13,7 +13,7 @@ type Trial struct {
 	// propose to check a colour.
 	Colour  bool
 	Regions []TriedRegion
-	// Observation is what the recipe has judged. It is set only for a recipe with tools.
+	// Observation is what the recipe has judged. It may be zero if the part was not located.
 	Observation Observation
 }
 

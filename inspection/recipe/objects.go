@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -49,8 +51,8 @@ func (d *recipeParser) each(entry object, g *inspection.Region) {
 	if o.has("size_px") {
 		rule.Size.Width, rule.Size.Height = d.sides(o.at("size_px"), o.name("size_px"), minCellPx, maxObjectCropPx)
 	}
-	d.objectBorder(o, rule)
-	rule.Ranges = objectRanges(Settings{d, o}, d.recipe.Tools[g.Tool].Classifier)
+	rule.IgnoreBorder, rule.MaxLengthPx = d.objectBorder(o)
+	rule.Ranges = objectRanges(Settings{d, o}, d.recipe.Tools[g.Tool])
 	g.Each = rule
 	finder := d.finder(o, rule)
 	g.Polygon = finder.Polygon
@@ -61,29 +63,33 @@ func (d *recipeParser) each(entry object, g *inspection.Region) {
 }
 
 // objectBorder parses the keys "ignore_border" and "max_length_px".
-func (d *recipeParser) objectBorder(o object, rule *inspection.ObjectRule) {
+func (d *recipeParser) objectBorder(o object) (ignored inspection.Sides, maxLengthPx float64) {
 	const remedy = "list left, top, right or bottom"
 	for _, name := range (Settings{d, o}).Texts("ignore_border", remedy) {
 		if at := slices.Index(sideNames, name); at >= 0 {
-			rule.IgnoreBorder |= inspection.SideLeft << at
+			ignored |= inspection.SideLeft << at
 		} else {
 			d.fail(o.at("ignore_border"), o.name("ignore_border"), remedy, "%q is not a side", clip(name))
 		}
 	}
-	if rule.IgnoreBorder != 0 {
+	if ignored != 0 {
 		o.require("max_length_px", "write the length of the longest good object, so that nothing larger is ignored")
 	}
-	rule.MaxLengthPx = o.number("max_length_px", 1, maxCoordinate, 0)
+	return ignored, o.number("max_length_px", 1, maxCoordinate, 0)
 }
 
-// objectRanges parses the key "ranges". The classifier is nil unless the region's tool sorts its objects. An entry whose
-// class the classifier lacks is accepted and has no effect, so that removing a class leaves the recipe valid.
-func objectRanges(each Settings, classifier *inspection.ClassifierRules) (all []inspection.ObjectRanges) {
+// objectRanges parses the key "ranges". The tool is the one that gives the objects their classes. An entry whose
+// class the tool lacks is accepted and has no effect, so that removing a class leaves the recipe valid.
+func objectRanges(each Settings, tool inspection.Tool) (all []inspection.ObjectRanges) {
 	for _, s := range each.Mappings("ranges", rangeKeys{}) {
 		r := inspection.ObjectRanges{Limits: map[inspection.ObjectMeasure]inspection.Range{}}
 		r.Class = s.object.integer("number", 1, inspection.MaxClassNumber, 0, "write the number of a class under sort")
-		if r.Class != 0 && classifier == nil {
+		if r.Class != 0 && tool.Classifier == nil {
 			s.Fail("number", "remove it", "the region's tool sorts into no classes")
+		}
+		if r.Label = s.Text("class", "write one of the detector's classes"); r.Label != "" && tool.Detector == "" {
+			s.Fail("class", "remove it, or name a classifier's class by its number",
+				"only a count has ranges for a detector's classes")
 		}
 		for _, measure := range inspection.ObjectMeasures() {
 			key := rangeKeyOf[measure]
@@ -96,7 +102,8 @@ func objectRanges(each Settings, classifier *inspection.ClassifierRules) (all []
 			}
 			r.Limits[measure] = inspection.Range{Min: ends[0], Max: ends[1]}
 		}
-		if slices.ContainsFunc(all, func(other inspection.ObjectRanges) bool { return other.Class == r.Class }) {
+		isSame := func(other inspection.ObjectRanges) bool { return other.Class == r.Class && other.Label == r.Label }
+		if slices.ContainsFunc(all, isSame) {
 			each.Fail("ranges", "join the two entries", "two entries describe the same objects")
 		}
 		all = append(all, r)
@@ -109,10 +116,11 @@ var rangeKeyOf = map[inspection.ObjectMeasure]struct {
 	name    string
 	highest float64
 }{
-	inspection.MeasureArea:      {"area_px", 2 * maxCoordinate * maxCoordinate},
-	inspection.MeasureLength:    {"length_px", 2 * maxCoordinate},
-	inspection.MeasureSolidity:  {"solidity", 1},
-	inspection.MeasureGreyLevel: {"grey", math.MaxUint8},
+	inspection.MeasureArea:       {"area_px", 2 * maxCoordinate * maxCoordinate},
+	inspection.MeasureLength:     {"length_px", 2 * maxCoordinate},
+	inspection.MeasureSolidity:   {"solidity", 1},
+	inspection.MeasureSilhouette: {"silhouette_px", 2 * maxCoordinate * maxCoordinate},
+	inspection.MeasureGreyLevel:  {"grey", math.MaxUint8},
 }
 
 // missingFinder reports that no region above this one has the name in the key "of".
@@ -174,4 +182,28 @@ func (d *recipeParser) checkHandedOn(o object, rule *inspection.ObjectRule, name
 				"tool %s hands on class %q, which is therefore no defect by itself", name, clip(class))
 		}
 	}
+}
+
+// formatRanges returns the value of the key "ranges" as one line of YAML.
+func formatRanges(all []inspection.ObjectRanges) string {
+	// Brackets are escaped, so that the end of the list can be found again.
+	brackets := strings.NewReplacer("[", `\x5b`, "]", `\x5d`, "{", `\x7b`, "}", `\x7d`)
+	var entries []string
+	for _, r := range all {
+		var keys []string
+		if r.Class != 0 {
+			keys = append(keys, "number: "+strconv.Itoa(r.Class))
+		}
+		if r.Label != "" {
+			keys = append(keys, "class: "+brackets.Replace(strconv.Quote(r.Label)))
+		}
+		for _, measure := range inspection.ObjectMeasures() {
+			if limits, isLimited := r.Limits[measure]; isLimited {
+				ends := formatNumbers([]float64{limits.Min, limits.Max})
+				keys = append(keys, fmt.Sprintf("%s: [%s, %s]", rangeKeyOf[measure].name, ends[0], ends[1]))
+			}
+		}
+		entries = append(entries, "{"+strings.Join(keys, ", ")+"}")
+	}
+	return "[" + strings.Join(entries, ", ") + "]"
 }

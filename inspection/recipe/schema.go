@@ -67,6 +67,9 @@ type Schema struct {
 	// `expect` is recorded as the value `objects_CLASS`, under a region named `image`. Values: `count`, `defects`.
 	// Default: teaching gives a surface model.
 	Detector string `yaml:"detector"`
+	// With `detector: count`, the rules for the detector's objects and for what lies between them. Teaching writes most
+	// of them. Default: only the count of each class is checked.
+	Objects detectorKeys `yaml:"objects"`
 	// Named tools, used instead of `model` and `classes`. The keys of a tool depend on its kind. At most 256 regions
 	// may have a tool. Default: one tool on the whole image.
 	Tools map[string]toolKeys `yaml:"tools"`
@@ -312,6 +315,9 @@ type rangeKeys struct {
 	// The number of the class under `sort` to which the entry applies, if that class passes. Values: 1 to 32767.
 	// Default: all objects whose class has no entry of its own.
 	Number int `yaml:"number"`
+	// Under `objects`, the detector's class to which the entry applies. Default: all objects whose class has no entry of
+	// its own.
+	Class string `yaml:"class"`
 	// The area within the object's outline, or else the area of its box. Values: `[low, high]` in square px. Default:
 	// any area.
 	AreaPx []float64 `yaml:"area_px"`
@@ -321,8 +327,12 @@ type rangeKeys struct {
 	// The object's area divided by that of its convex hull. Two parts that touch have a lower solidity than one part. A
 	// box always has 1. Values: `[low, high]`, 0 to 1. Default: any solidity.
 	Solidity []float64 `yaml:"solidity"`
-	// The object's median grey level, corrected for the light. Only a count with `find_only` measures it. Values:
-	// `[low, high]`, 0 to 255. Default: any grey level.
+	// The area of the convex hull of what stands out within a taught detector's box. It shows a broken part, whose box
+	// may be nearly whole. Only a detector with `objects.background` measures it. Values: `[low, high]` in square px.
+	// Default: any area.
+	SilhouettePx []float64 `yaml:"silhouette_px"`
+	// The object's grey level, corrected for the light. Only a count with `find_only` and a detector with
+	// `objects.background` measure it. Values: `[low, high]`, 0 to 255. Default: any grey level.
 	Grey []float64 `yaml:"grey"`
 }
 
@@ -375,6 +385,10 @@ type classKeys struct {
 	// How many objects of this class each region must contain. Any other number gives FAIL. This key cannot be combined
 	// with thresholds. Values: a count, or a range such as `{min: 1, max: 4}`. Default: any number.
 	Expect countKeys `yaml:"expect"`
+	// A wider range that teaching has offered in place of `expect`, because its images differ. An image that only the
+	// offered ranges admit gives REVIEW instead of FAIL. To accept the offer, move its value to `expect`. Values: as for
+	// `expect`. Default: none.
+	Offered any `yaml:"offered"`
 	// The lowest score at which a detected object counts towards `expect`. Values: score, 0 to 1. Default: 0.5.
 	PresentAt float64 `yaml:"present_at"`
 	// The lowest score at which a box may be an object. If the boxes from this score up to `present_at` would change the

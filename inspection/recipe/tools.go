@@ -25,9 +25,10 @@ func (d *recipeParser) tools() {
 			d.fail(d.root.at("detector"), "detector", "move model, detector and classes into a tool",
 				"only a region can hand objects on")
 		}
+		d.recipe.Objects = d.detectorRules(d.root, d.recipe.Detector)
 		return
 	}
-	for _, key := range []string{"model", "classes", "sort", "unsure", "detector"} {
+	for _, key := range []string{"model", "classes", "sort", "unsure", "detector", "objects"} {
 		if d.root.has(key) {
 			d.fail(d.root.at(key), key, "move it into a tool", "the recipe has tools as well")
 		}
@@ -202,7 +203,7 @@ func (d *recipeParser) toolNames() (names []string) {
 // expect parses the "expect" and "present_at" keys of a class, and reports whether "expect" is present.
 func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) bool {
 	if !o.has("expect") {
-		for _, key := range []string{"present_at", "doubtful_at"} {
+		for _, key := range []string{"present_at", "doubtful_at", "offered"} {
 			if o.has(key) {
 				d.fail(o.at(key), o.name(key), "add expect, or remove it", "nothing is counted")
 			}
@@ -218,7 +219,8 @@ func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) b
 		d.fail(o.at("expect"), o.name("expect"), "name the class to count", `"*" cannot be counted`)
 	}
 	c.Ignore = true
-	c.Expect = d.count(o)
+	c.Expect = d.count(o, "expect")
+	c.Offered = d.count(o, "offered")
 	c.PresentAt = o.number("present_at", 0, 1, DefaultPresentAt)
 	if c.PresentAt < d.recipe.ReportAt {
 		d.fail(o.at("present_at"), o.name("present_at"), "raise it, or set report_at lower",
@@ -232,14 +234,18 @@ func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) b
 	return true
 }
 
-// count parses the value of "expect", which is either a number or a mapping with min and max.
-func (d *recipeParser) count(o object) *inspection.Count {
+// count parses the value of a key such as "expect", which is either a number or a mapping with min and max. It returns
+// nil if the key is absent.
+func (d *recipeParser) count(o object, key string) *inspection.Count {
 	const remedy = "write a number, or a range as in {min: 1} or {min: 2, max: 4}"
-	if o.at("expect").Kind != yaml.MappingNode {
-		n := o.integer("expect", 0, maxCount, 0, remedy)
+	if !o.has(key) {
+		return nil
+	}
+	if o.at(key).Kind != yaml.MappingNode {
+		n := o.integer(key, 0, maxCount, 0, remedy)
 		return &inspection.Count{Min: n, Max: n}
 	}
-	ends := d.object(o.at("expect"), o.name("expect"), keysOf[countKeys]()...)
+	ends := d.object(o.at(key), o.name(key), keysOf[countKeys]()...)
 	c := inspection.Count{
 		Min: ends.integer("min", 0, maxCount, 0, remedy),
 		Max: ends.integer("max", 0, maxCount, inspection.NoMaximum, remedy),

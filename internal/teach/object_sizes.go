@@ -28,29 +28,88 @@ func measureObjects(t worker.TrainTask, crop inspection.Size, isLearned func(i i
 	const lengthRoom = 1.05 // A good object at the border may be this much longer than the longest taught one.
 	sizes := ObjectSizes{Crop: crop}
 	classes := inspection.ClassifierRules{Classes: t.Classes}
-	byClass := map[int][]inspection.Object{}
+	byClass := map[int][]seenObject{}
 	for i, e := range t.New {
 		if e.Object == 0 || !isLearned(i) {
 			continue
 		}
 		o, _ := t.ObjectOf(e.Frame)
 		if class, isSorted := classes.ByName(e.Origin.Class); isSorted || !e.Origin.Defective() {
-			byClass[class.Number] = append(byClass[class.Number], o)
+			byClass[class.Number] = append(byClass[class.Number], seenObject{Object: o, image: e.Image})
 		}
 		if !e.Origin.Defective() {
 			sizes.MaxLength = max(sizes.MaxLength, math.Ceil(lengthRoom*o.Extent()))
 		}
 	}
 	for _, class := range slices.Sorted(maps.Keys(byClass)) {
-		sizes.Ranges = append(sizes.Ranges, inspection.ObjectRanges{Class: class, Limits: limitsOf(byClass[class])})
+		var unsure []inspection.ObjectMeasure
+		if len(byClass[class][0].Outline) == 0 { // The pixels in a detector's box may be those of a patterned belt.
+			unsure = []inspection.ObjectMeasure{inspection.MeasureSilhouette, inspection.MeasureGreyLevel}
+		}
+		limits := provenLimits(byClass[class], unsure...)
+		sizes.Ranges = append(sizes.Ranges, inspection.ObjectRanges{Class: class, Limits: limits})
 	}
 	return sizes
+}
+
+// sizeRoom is the factor by which a good object may be larger or smaller than all taught objects.
+const sizeRoom = 1.2
+
+// seenObject is an object of a teaching image.
+type seenObject struct {
+	inspection.Object
+	image int // image tells the images apart.
+}
+
+// provenLimits returns the ranges of the objects' measures. It leaves out those of the `unsure` measures that fail a
+// leave-one-out test, in which each image must pass the ranges of the other images. If all objects are from one image,
+// each object is left out in turn.
+func provenLimits(all []seenObject, unsure ...inspection.ObjectMeasure) map[inspection.ObjectMeasure]inspection.Range {
+	const tolerated = 0.03 // Of many images, this share may be odd. The final ranges include them.
+	folds := map[int][]inspection.Object{}
+	isOneImage := !slices.ContainsFunc(all, func(o seenObject) bool { return o.image != all[0].image })
+	for i, o := range all {
+		if isOneImage {
+			o.image = i
+		}
+		folds[o.image] = append(folds[o.image], o.Object)
+	}
+	failed := map[inspection.ObjectMeasure]float64{}
+	for fold, own := range folds {
+		others := maps.Clone(folds)
+		delete(others, fold)
+		limits := limitsWithCut(slices.Concat(slices.Collect(maps.Values(others))...))
+		for _, m := range unsure {
+			one := inspection.ObjectRanges{Limits: map[inspection.ObjectMeasure]inspection.Range{m: limits[m]}}
+			if slices.ContainsFunc(own, func(o inspection.Object) bool { return one.FaultOf(o) != nil }) {
+				failed[m]++
+			}
+		}
+	}
+	limits := limitsWithCut(slices.Concat(slices.Collect(maps.Values(folds))...))
+	maps.DeleteFunc(limits, func(m inspection.ObjectMeasure, _ inspection.Range) bool {
+		return failed[m] > tolerated*float64(len(folds))
+	})
+	return limits
+}
+
+// limitsWithCut is like limitsOf, but an object that the border may have cut only raises the upper limits.
+func limitsWithCut(all []inspection.Object) map[inspection.ObjectMeasure]inspection.Range {
+	limits := limitsOf(
+		slices.DeleteFunc(slices.Clone(all), func(o inspection.Object) bool { return o.AtBorder || o.MayBeCut }),
+	)
+	widest := limitsOf(all)
+	for m, r := range limits {
+		limits[m] = inspection.Range{Min: r.Min, Max: widest[m].Max}
+	}
+	return limits
 }
 
 // limitsOf returns the range of each measure that the objects have, with room for further good objects (ADR 0193).
 func limitsOf(good []inspection.Object) map[inspection.ObjectMeasure]inspection.Range {
 	const (
-		sizeRoom = 1.2
+		// A silhouette depends on the light, and on the neighbours that reach into the object's box.
+		silhouetteRoom = 1.4
 		// A small part that touches a large one lowers its solidity by only a few hundredths.
 		leastSolidityRoom = 0.03
 		// A part may get 20 % less light on a belt that is too dark for the finder to measure the light.
@@ -77,6 +136,9 @@ func limitsOf(good []inspection.Object) map[inspection.ObjectMeasure]inspection.
 			if len(good[0].Outline) == 0 && high > turningSpread*low {
 				r.Min = 0
 			}
+		case inspection.MeasureSilhouette: // The box limits a silhouette upwards, so the upper limit is that of the box.
+			r.Min = math.Floor(low / silhouetteRoom)
+			r.Max = limits[inspection.MeasureArea].Max
 		case inspection.MeasureSolidity:
 			room := max(leastSolidityRoom, (high-low)/2)
 			r = inspection.Range{

@@ -2,7 +2,6 @@ package teach
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"image"
 	"maps"
@@ -101,8 +100,7 @@ func findIn(
 		frame := inspection.Frame{Recipe: f.Recipe, View: f.View, Reference: f.Reference, Image: im}
 		found.Objects, found.Frame, err = finder.Find(ctx, frame)
 	}
-	isGone := errors.Is(err, inspection.ErrNotFound) || errors.Is(err, inspection.ErrReduced)
-	if err != nil && (isGone || inspection.ReasonFor(err).DecidedByRule()) {
+	if isFaultOfImage(err) {
 		return worker.FoundObjects{Problem: err.Error()}, nil
 	}
 	if inspection.CountObjects(found.Objects) > maxObjects {

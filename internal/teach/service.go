@@ -73,6 +73,8 @@ type Deps struct {
 	IsSharedSerial func(at inspection.FrameKey, serial string) bool
 	// NewObjectFinder is inference.NewObjectFinder for the node's own engine.
 	NewObjectFinder func(ctx context.Context, r *inspection.Recipe, region string) (ObjectFinder, error)
+	// NewObserver is inference.NewObserver for the node's own engine.
+	NewObserver func(ctx context.Context, r *inspection.Recipe) (Observer, error)
 
 	Results  Results
 	Images   testset.Images

@@ -42,13 +42,18 @@ func reducedRegion(crop inspection.Crop, step int) *contrastMap {
 	m.polygon = inspection.Polygon(crop.Region().Polygon).Map(func(p inspection.Point) inspection.Point {
 		return inspection.Point{X: (p.X - float64(area.Min.X)) / scaleX, Y: (p.Y - float64(area.Min.Y)) / scaleY}
 	})
-	for span := range (inspection.Area{Polygon: m.polygon}).Spans(image.Rectangle{Max: m.size}) {
-		m.domain = append(m.domain, vision.Run{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X})
-	}
-	m.domain = vision.Union(m.domain)
+	m.domain = cellsOf(m.polygon, m.size)
 	m.cells = m.sample(&frame, min(step, 2))
 	m.background = fitBackground(m.cells, m.polygon)
 	return m
+}
+
+// cellsOf returns the cells whose centres lie in a polygon, within a map of the given size.
+func cellsOf(polygon inspection.Polygon, size image.Point) (cells vision.Region) {
+	for span := range (inspection.Area{Polygon: polygon}).Spans(image.Rectangle{Max: size}) {
+		cells = append(cells, vision.Run{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X})
+	}
+	return vision.Union(cells)
 }
 
 // atCentre returns the colour of a fitted background at the region's centre.
@@ -155,8 +160,8 @@ func (m *contrastMap) subtractTile(tile image.Rectangle, ground vision.Colour, g
 	}
 }
 
-// medianGrey returns the median grey level of some cells.
-func (m *contrastMap) medianGrey(cells vision.Region) uint8 {
+// greyLevels returns the histogram of a sample of some cells.
+func (m *contrastMap) greyLevels(cells vision.Region) *vision.Histogram {
 	var h vision.Histogram
 	pyramid := vision.Pyramid{*m.cells}
 	step := 1 + int(math.Sqrt(cells.Area()))/16 // A few thousand cells are enough.
@@ -165,7 +170,7 @@ func (m *contrastMap) medianGrey(cells vision.Region) uint8 {
 			h[pyramid.Colour(0, x, r.Y).Luma()]++
 		}
 	}
-	return h.Quantile(0.5)
+	return &h
 }
 
 // relit returns the grey level that something at a cell would have in the light m.light. The result is 1 to 255.

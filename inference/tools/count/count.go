@@ -107,9 +107,6 @@ type countKeys struct {
 	MaxDeltaE float64 `yaml:"max_delta_e"`
 }
 
-// ClassUnknownObject is the defect class for a blob that is too large to be dust but does not look like an object.
-const ClassUnknownObject = "unknown_object"
-
 const (
 	maxCount    = 10_000
 	maxArea     = 1e8
@@ -284,7 +281,7 @@ func (c *census) add(b blob) {
 func (c *census) defects() (all []inspection.RegionDefect) {
 	for _, b := range slices.Backward(slices.SortedStableFunc(slices.Values(c.unknown), byArea)) {
 		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
-		all = append(all, inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail, Place: b.place})
+		all = append(all, inspection.RegionDefect{Class: inspection.ClassUnknownObject, Detail: detail, Place: b.place})
 	}
 	return all
 }

@@ -71,7 +71,7 @@ func parseFinder(s recipe.Settings) inspection.Tool {
 	f := finder{
 		object:          cmp.Or(s.Choice("object", objectDark, objectBright, anyValue), anyValue),
 		minContrast:     cmp.Or(s.Number("min_contrast", 1, 254), defaultMinContrast),
-		foreignContrast: cmp.Or(s.Number("foreign_contrast", 1, maxForeignContrast), defaultForeignContrast),
+		foreignContrast: cmp.Or(s.Number("foreign_contrast", 1, inspection.MaxForeignContrast), defaultForeignContrast),
 		minArea:         cmp.Or(s.Number("min_area_px", 1, maxArea), defaultMinArea),
 		grey:            parseGrey(s),
 	}
@@ -283,7 +283,7 @@ func (f finder) hasEdge(m *contrastMap, smooth *image.Gray, outline vision.Regio
 // measure describes a blob in pixels of the frame. Its grey level is that of the cells which are also in `material`.
 func (m *contrastMap) measure(cells, material vision.Region) blob {
 	object := objectOf(cells, m.toFrame)
-	median := m.medianGrey(cells.Intersection(material))
+	median := m.greyLevels(cells.Intersection(material)).Quantile(0.5)
 	object.GreyLevel = m.relit(median, cells.Centroid(1))
 	return blob{
 		area:   int(m.areaOf(cells)),
@@ -313,7 +313,7 @@ func (finder) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	}
 	if found.specks > maxSpecks {
 		detail := fmt.Sprintf("%d specks cover the background, and up to %d pass as dust", found.specks, maxSpecks)
-		r.Defects = append(r.Defects, inspection.RegionDefect{Class: ClassUnknownObject, Detail: detail})
+		r.Defects = append(r.Defects, inspection.RegionDefect{Class: inspection.ClassUnknownObject, Detail: detail})
 	}
 	r.Defects = append(r.Defects, found.defects()...)
 	return r

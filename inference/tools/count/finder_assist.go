@@ -41,8 +41,6 @@ var (
 const (
 	// The proposal tries the contrasts from leastContrast upwards, each contrastStep times the one before.
 	leastContrast, contrastStep = 10, 1.25
-	// maxForeignContrast is the highest value of foreign_contrast. Beyond it, hardly any wrong part would be seen.
-	maxForeignContrast = 150
 )
 
 // Propose suggests settings from an image of good objects, which lie apart on their background. The settings take
@@ -62,7 +60,7 @@ func (finder) Propose(ctx context.Context, good inspection.GoodPart) (inspection
 	}
 	f := finder{object: anyValue, background: &background, minContrast: best.contrast, grey: anyGrey}
 	f.fitAreas(best.smallest, best.largestSpeck)
-	f.foreignContrast = maxForeignContrast
+	f.foreignContrast = inspection.MaxForeignContrast
 	f.foreignContrast = f.quietContrast(ctx, f.contrastMap(good.SavedCrop))
 	if err := f.passTemplate(ctx, good.SavedCrop); err != nil {
 		return nil, err
@@ -87,7 +85,7 @@ func (finder) Propose(ctx context.Context, good inspection.GoodPart) (inspection
 // another resolution, so a speck or a mark may only show now. The error says why no settings would do.
 func (f *finder) passTemplate(ctx context.Context, template inspection.Crop) error {
 	const tries, speckMargin = 8, 1.5
-	for i := 0; i < tries && f.foreignContrast <= maxForeignContrast && ctx.Err() == nil; i++ {
+	for i := 0; i < tries && f.foreignContrast <= inspection.MaxForeignContrast && ctx.Err() == nil; i++ {
 		found := f.inspect(template)
 		switch {
 		case !found.refusal.IsZero():
@@ -122,7 +120,7 @@ func (f *finder) fitAreas(smallest, largestSpeck float64) {
 // quietContrast returns a value for foreign_contrast that is safely above the template's texture and shadows.
 func (f finder) quietContrast(ctx context.Context, m *contrastMap) float64 {
 	const margin, least = 1.5, 20
-	for f.foreignContrast = maxForeignContrast; f.foreignContrast > least/margin; f.foreignContrast /= contrastStep {
+	for f.foreignContrast = inspection.MaxForeignContrast; f.foreignContrast > least/margin; f.foreignContrast /= contrastStep {
 		found := f.find(m)
 		if slices.ContainsFunc(found.unknown, isForeign) || found.specks > maxSpecks/2 || ctx.Err() != nil {
 			break

@@ -13,7 +13,13 @@ func TestEachWrongBlobIsADefect(t *testing.T) {
 	for _, d := range f.Judge(t, whole, "count: {object: dark, diameter_px: 40, min: 3, max: 3}").Defects {
 		got[d.Kind()]++
 	}
-	if want := map[string]int{"below_limit r/smallest_area": 2, ClassUnknownObject: 2}; !maps.Equal(got, want) {
+	if want := map[string]int{
+		"below_limit r/smallest_area": 2,
+		inspection.ClassUnknownObject: 2,
+	}; !maps.Equal(
+		got,
+		want,
+	) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

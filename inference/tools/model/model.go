@@ -24,10 +24,14 @@ type toolKeys struct {
 	// `expect` is recorded as the value `objects_CLASS`. Values: `finder`, `count`, `defects`. Default: teaching gives a
 	// surface model.
 	Detector string `yaml:"detector"`
+	// With `detector: count` or `detector: finder`, the rules for the detector's objects, in the same format as the
+	// top-level `objects`. A finder takes only `background` and `ignore_foreign`. Default: none.
+	Objects map[string]any `yaml:"objects"`
 }
 
 func parse(s recipe.Settings) inspection.Tool {
 	t := inspection.Tool{Checker: Checker{}, Model: s.Model(), Detector: s.Detector()}
+	t.Objects = s.DetectorRules(t.Detector)
 	t.Classes, t.Classifier = s.Rules()
 	return t
 }

@@ -23,6 +23,7 @@ type rescorer struct {
 func newRescorer(recipe *inspection.Recipe) *rescorer {
 	r := &rescorer{recipe: recipe, permissive: *recipe}
 	r.permissive.Classes = r.permit("")
+	r.permissive.Objects = inspection.DetectorRules{}
 	// The recorded defects of all objects lie within their region, so it can be judged like a fixed region.
 	r.permissive.Regions = slices.Clone(recipe.Regions)
 	for i := range r.permissive.Regions {
