@@ -51,7 +51,8 @@ type PendingImage struct {
 	Received  time.Time // Received is the wall-clock time at which the frame arrived, as recorded in its result.
 	Verdict   inspection.Verdict
 	SpotCheck bool
-	Unjudged  bool // Unjudged is true if the image was not inspected, so that Verdict is only the fallback verdict.
+	HasDefect bool // HasDefect is true if the frame has a defect that awaits review.
+	Late      bool // Late is true if the frame was not judged because the node had no time for it.
 	Simulated bool
 	Info      inspection.ImageInfo
 	Data      *inspection.Buffer

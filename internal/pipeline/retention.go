@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -137,9 +136,13 @@ func (f *inFlightFrame) reduce(
 	return info, inspection.NewBuffer(nil, reduced)
 }
 
-// isUnjudged reports whether j is a fallback verdict, for example after a timeout, and reports no defect. The verdict
-// itself does not show this, because the fallback can be FAIL.
-func isUnjudged(j inspection.Judgement) bool {
-	unseen := j.Source == inspection.SourceFallback || j.Reason == inspection.ReasonDeadline
-	return unseen && !slices.ContainsFunc(j.Defects, func(d inspection.Defect) bool { return d.Called })
+// hasDefectToReview reports whether j calls a defect that a person will have to decide.
+func hasDefectToReview(j inspection.Judgement) bool {
+	return j.Verdict != inspection.Pass && j.IsEvidence() && !j.EjectOnly
+}
+
+// missedItsTime reports whether the node had no time to judge a frame. The verdict does not show this, because the fallback
+// can be FAIL.
+func missedItsTime(j inspection.Judgement) bool {
+	return (j.Reason == inspection.ReasonDeadline || j.Reason == inspection.ReasonOverloaded) && len(j.Called()) == 0
 }

@@ -12,15 +12,20 @@ import (
 // of datadir.MaxImageDelay for the write itself.
 const maxDeferral = datadir.MaxImageDelay - 500*time.Millisecond
 
+// overloadFrames is how many late frames within maxDeferral show that the node is overloaded. Fewer can follow from one
+// slow run of a model, and writing their images at once costs little.
+const overloadFrames = 10
+
 // priority determines the order in which queued images are written. When the queue is full, the least important images
 // are dropped first.
 type priority int
 
 const (
-	// priorityEvidence is for images that a person may need to see: those of defects, spot checks and challenge parts,
-	// and those that a rule refused.
+	// priorityEvidence is for the images of defects that await review, spot checks and challenge parts.
 	priorityEvidence priority = iota
-	priorityUnjudged
+	// priorityStopped is for the other frames that did not pass, such as ejected parts and images that were too dark.
+	priorityStopped
+	priorityLate
 	priorityOrdinary // priorityOrdinary is for the images of passed frames and simulated frames.
 	numPriorities
 )
@@ -29,19 +34,15 @@ func (p Pending) priority() priority {
 	switch {
 	case p.Simulated:
 		return priorityOrdinary
-	case p.SpotCheck:
+	case p.SpotCheck, p.HasDefect:
 		return priorityEvidence
-	case p.Unjudged:
-		return priorityUnjudged
+	case p.Late:
+		return priorityLate
 	case p.Verdict == inspection.Pass:
 		return priorityOrdinary
 	}
-	return priorityEvidence
+	return priorityStopped
 }
-
-// mayWait reports whether writing the image may be postponed. Images of the highest priority are never postponed.
-// Neither are simulated frames, because somebody may be watching them live while setting up a camera.
-func (p Pending) mayWait() bool { return p.priority() != priorityEvidence && !p.Simulated }
 
 // queue holds the images that are not written yet. See docs/adr/0119.
 type queue struct {
@@ -53,6 +54,15 @@ type queue struct {
 	// bytes is the total size of all queued images, including those that are being written.
 	bytes   int64
 	evicted []Pending // evicted lists the images that were dropped because the queue was full. Their Data is nil.
+	// late contains the arrival times of the latest images with priorityLate, oldest first.
+	late [overloadFrames]time.Time
+}
+
+// mayWait reports whether writing an image may be postponed. That is so for a passed frame, and for a late frame during
+// an overload. A simulated frame never waits, because somebody may be watching it live while setting up a camera.
+func (q *queue) mayWait(p Pending, now time.Time) bool {
+	isOverloaded := now.Sub(q.late[0]) < maxDeferral
+	return p.priority() == priorityOrdinary && !p.Simulated || p.priority() == priorityLate && isOverloaded
 }
 
 // deferredImage is an image whose write is postponed while frames are being inspected.
@@ -64,6 +74,10 @@ type deferredImage struct {
 // add queues an image for writing, dropping less important images if the queue is full. It reports whether the caller
 // must wake the writer goroutine.
 func (q *queue) add(p Pending, now time.Time) (wake bool) {
+	if p.priority() == priorityLate {
+		copy(q.late[:], q.late[1:])
+		q.late[overloadFrames-1] = now
+	}
 	size := int64(p.Data.Len())
 	// Postponed writes can occupy up to deferLimit bytes, and must not crowd out a very large image. So up to that
 	// level, the queue accepts an image of any size.
@@ -84,7 +98,7 @@ func (q *queue) add(p Pending, now time.Time) (wake bool) {
 	}
 	p.Data = p.Data.Ref()
 	q.bytes += size
-	if !p.mayWait() {
+	if !q.mayWait(p, now) {
 		q.ready[p.priority()] = append(q.ready[p.priority()], p)
 		return true
 	}

@@ -79,8 +79,9 @@ func (im *Store) measureDisk(ctx context.Context) (free, minFree int64, _ error)
 	return disk.Free, minFree, nil
 }
 
-// admit returns the reason why an image of size bytes cannot be written now, or "" if it can.
-func (im *Store) admit(size int64) (cause string) {
+// admit returns the reason why an image cannot be written now, or "" if it can.
+func (im *Store) admit(p Pending) (cause string) {
+	size := p.Info.Size
 	free, err := datadir.FreeBytes(im.dir)
 	if err != nil {
 		free = math.MaxInt64 // The free space is unknown, so assume that the image fits.
@@ -90,22 +91,26 @@ func (im *Store) admit(size int64) (cause string) {
 	}
 	// The cached im.minFree may be too high, because it falls when temporary files are created. Refresh it before
 	// refusing the image.
-	if im.noSpaceCause(free, size) == causeMinFree {
+	if im.noSpaceCause(free, size, p.priority()) == causeMinFree {
 		if now, _, err := im.measureDisk(context.Background()); err == nil {
 			free = now
 		}
 	}
-	return im.noSpaceCause(free, size)
+	return im.noSpaceCause(free, size, p.priority())
 }
 
 // noSpaceCause returns why an image of `size` bytes does not fit on the disk, or "" if it fits.
 //
 // In the steady state, stored images leave only about minFree bytes free. So a new image may take the free space down
-// to minFree/2, as long as there are old images that Retain can then evict.
-func (im *Store) noSpaceCause(free, size int64) (cause string) {
+// to minFree/2, as long as there are old images that Retain can then evict. Evidence may take it down to minFree/4, so
+// that a flood of other images cannot use up its room before Retain has run.
+func (im *Store) noSpaceCause(free, size int64, of priority) (cause string) {
 	limit := im.minFree.Load()
 	if im.canEvict.Load() {
 		limit /= 2
+		if of == priorityEvidence {
+			limit /= 2
+		}
 	}
 	switch {
 	case !im.reserveFile.exists(): // The emergency reserve is gone, so leave the remaining space to the database.
@@ -131,7 +136,7 @@ func (im *Store) notKeptRemedy(free int64) (remedy string) {
 	size := im.space.size
 	refusing := im.space.refusing
 	im.space.mu.Unlock()
-	if !refusing && im.noSpaceCause(free, size) == "" {
+	if !refusing && im.noSpaceCause(free, size, priorityOrdinary) == "" {
 		return ""
 	}
 	return im.remedy(free, size)

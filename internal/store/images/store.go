@@ -43,8 +43,9 @@ type Config struct {
 	ReserveSize int64
 	RetainEvery time.Duration // how often retention runs; 0 means a minute
 
-	// Busy reports whether inspection needs all the CPUs. While it does, the store postpones writing low-priority
-	// images, such as those of passed parts, by up to datadir.MaxImageDelay. Busy may be nil, and must not block.
+	// Busy reports whether inspection needs all the CPUs. While it does, the store postpones writing the images of
+	// passed frames by up to datadir.MaxImageDelay, and in an overload also those of late frames. Busy may be nil, and
+	// must not block.
 	Busy func() bool
 	// DeferBytes limits the total size of the images whose write is postponed because of Busy. The default and the
 	// maximum are both QueueBytes / 4.
@@ -131,7 +132,9 @@ type Pending struct {
 	// SpotCheck is true if the frame passed but was picked for an operator to double-check. It is also true for a
 	// challenge part.
 	SpotCheck bool
-	Unjudged  bool // Unjudged is true if the frame only got a fallback verdict, for example because time ran out.
+	// HasDefect is true if the frame has a defect that awaits review. See inspection.Judgement.IsEvidence.
+	HasDefect bool
+	Late      bool // Late is true if the frame was not judged because the node had no time for it.
 	Simulated bool
 	Info      inspection.ImageInfo // Info includes the size and XXH128 checksum that Data must match.
 	Data      *inspection.Buffer
@@ -261,7 +264,7 @@ func New(
 
 // Keep queues an image to be written. It does not block, and takes its own reference to p.Data.
 //
-// If the queue is full, images are dropped in this order: passed or simulated, uninspected, defective. After Close,
+// If the queue is full, images are dropped in the order of their priority, and evidence last. After Close,
 // Keep does nothing, and the image's recorded state is corrected when the node next starts.
 func (im *Store) Keep(p Pending) {
 	im.mu.Lock()

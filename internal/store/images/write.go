@@ -148,7 +148,7 @@ func (g *writeGroup) discard(p Pending, to inspection.ImageState, cause string) 
 // put writes an image's bytes into a temporary file.
 func (g *writeGroup) put(p Pending) {
 	im := g.im
-	if cause := im.admit(p.Info.Size); cause != "" {
+	if cause := im.admit(p); cause != "" {
 		g.refuse(p, cause, false)
 		return
 	}
