@@ -18,8 +18,10 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -49,6 +51,8 @@ func Command(a *cli.App) *cobra.Command {
 			"  detect    A COCO JSON file. Reports average precision per class at each --iou, and precision,\n" +
 			"            recall and F at the recipe's reject_at. File names are relative to the set's folder.\n" +
 			"            An image may name its template in \"reference\". Skipped entries are reported.\n" +
+			"            The set may also be a folder or a ZIP file with any export that assay teach reads. If\n" +
+			"            it has a subset for testing, only that subset is evaluated.\n" +
 			"  classify  One folder per class, named as the model's labels. Reports accuracy, macro F1,\n" +
 			"            per-class precision, recall and F1, and the confusion matrix. The prediction is the\n" +
 			"            candidate with the highest score, or (none). For a taught classifier, it is each\n" +
@@ -79,7 +83,7 @@ func Command(a *cli.App) *cobra.Command {
 	f.StringVar(&o.task, "task", "",
 		"detect, classify or anomaly (default: from the set's layout and the model's task)")
 	f.StringVar(&o.normal, "normal", "",
-		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
+		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), ", ")+")")
 	f.StringVar(&o.view, "view", "", "view of images that state none")
 	f.StringVar(&o.reference, "reference", "", "reference key of images that state none")
 	f.Float64SliceVar(&o.ious, "iou", []float64{0.5},
@@ -120,6 +124,7 @@ func (o evalOptions) check() error {
 // evalRun is the state of one evaluation.
 type evalRun struct {
 	path     string // path of the data set
+	disk     layout.Disk
 	set      eval.Set
 	labels   []string // the model's class labels
 	minScore float64  // minScore is the lowest score that the recipe records (its report_at setting).
@@ -139,7 +144,11 @@ type metrics interface {
 
 // evaluate sends the data set at path to the node, reads back the recorded results, and reports the metrics.
 func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error {
-	set, err := eval.Read(path, eval.Task(o.task), o.normal)
+	disk, err := upload.Open([]string{path})
+	if err != nil {
+		return err
+	}
+	set, err := eval.Read(disk, path, eval.Task(o.task), o.normal)
 	if err != nil {
 		return err
 	}
@@ -148,7 +157,7 @@ func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error
 		return err
 	}
 	defer conn.Close()
-	run := &evalRun{path: path, set: set}
+	run := &evalRun{disk: disk, path: path, set: set}
 	if err := prepareEval(ctx, a, conn, o, run); err != nil {
 		return err
 	}
@@ -206,7 +215,7 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	if o.task == "" && task != run.set.Task && readsFolders {
 		// We guessed the task from the folder layout, and guessed wrong. For example, a folder named "good" suggests
 		// anomaly detection, but may just be a class. Read the data set again for the model's actual task.
-		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
+		if run.set, err = eval.Read(run.disk, run.path, task, o.normal); err != nil {
 			return fmt.Errorf("model %s@%s is for the task %s: %w",
 				run.model.GetName(), run.model.GetVersion(), task, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/clitest"
 	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/layout"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -99,7 +100,7 @@ func anomalyFixture(t *testing.T) (eval.Set, *recordedSet) {
 			t.Fatal(err)
 		}
 	}
-	set, err := eval.Read(dir, "", "")
+	set, err := eval.Read(layout.Disk{}, dir, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,10 +25,11 @@ const LabelsHelp = `An image is good or bad only if one of these says so:
   --good, --bad    name folders or files, and settle any layout
   a folder's name  good, ok, pass or normal; defect, bad, ng or nok. Any other folder beside good/
                    is a class of defects
-  annotations      a COCO file, YOLO's labels/, or masks as in ground_truth/. An image with a
-                   defect's box is bad, any other listed image is good, and the rest are left out
+  annotations      COCO, YOLO, Pascal VOC, LabelMe, CVAT's XML, or masks as in ground_truth/. An
+                   image with a defect's box is bad, any other listed image is good, and the rest
+                   are left out
 
-Folders named val, valid or test are reserved for testing.`
+Subsets such as val or test are reserved for testing. A ZIP file is read like a folder.`
 
 // Labels contains the flags --good and --bad of a command.
 type Labels struct {
@@ -52,11 +53,22 @@ func (l *Labels) AreGiven() bool { return len(l.Good)+len(l.Bad) > 0 }
 func (l *Labels) Read(req layout.Request) (layout.Set, error) {
 	req.Good = l.Good
 	req.Bad = l.Bad
-	set, err := layout.Label(layout.Disk{}, req)
+	disk, err := Open(slices.Concat(req.Paths, l.Good, l.Bad))
+	if err != nil {
+		return layout.Set{}, err
+	}
+	set, err := layout.Label(disk, req)
 	if unlabelled, ok := errors.AsType[*layout.UnlabelledError](err); ok {
 		return set, fmt.Errorf("%w: %w, so nothing was added. %s", usage.Err, err, l.remedy(unlabelled.Paths))
 	}
 	return set, AsUsage(err)
+}
+
+// Open returns the source for the paths of a command, on which a ZIP file is a folder until the command ends.
+func Open(paths []string) (layout.Disk, error) {
+	disk, err := layout.OpenArchives(paths...)
+	cobra.OnFinalize(func() { _ = disk.Close() }) // What is left lies in the system's folder for temporary files.
+	return disk, AsUsage(err)
 }
 
 // AsUsage turns a refusal of package layout into a usage error.

@@ -90,7 +90,7 @@ func (u *Uploader) Add(ctx context.Context, s layout.Set) error {
 }
 
 // openTables opens the folders that have a frames.csv, by their paths. It does so before anything is sent, so that a
-// faulty table adds nothing.
+// table with a faulty header adds nothing.
 func (u *Uploader) openTables(images []layout.Image) (map[string]*files.Folder, error) {
 	tables := map[string]*files.Folder{}
 	var unlisted []files.SkippedFile
@@ -103,7 +103,7 @@ func (u *Uploader) openTables(images []layout.Image) (map[string]*files.Folder, 
 			}
 			tables[im.Table] = folder
 		}
-		if im.Table != "" && tables[im.Table].Only(im.Path).Len() == 0 {
+		if im.Table != "" && tables[im.Table].Only(im.Local).Len() == 0 {
 			unlisted = append(unlisted, files.SkippedFile{Name: im.Name, Reason: files.NotInTable})
 		}
 	}
@@ -115,10 +115,10 @@ func (u *Uploader) openTables(images []layout.Image) (map[string]*files.Folder, 
 func (u *Uploader) addImage(ctx context.Context, im layout.Image, table *files.Folder) (err error) {
 	var rows *files.Folder
 	if table != nil {
-		rows = table.Only(im.Path)
+		rows = table.Only(im.Local)
 	} else {
 		rows, err = files.NewFolder(
-			files.FolderConfig{Files: []string{im.Path}, NoSerial: true, Levels: u.Levels, Warn: u.Warn},
+			files.FolderConfig{Files: []string{im.Local}, NoSerial: true, Levels: u.Levels, Warn: u.Warn},
 		)
 	}
 	for i := 0; err == nil && i < rows.Len(); i++ {

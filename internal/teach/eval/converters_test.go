@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
 // convert runs one of the Python data set converters in models/training on the directory `data`, and returns the output
@@ -37,7 +39,7 @@ func TestIntegrationXSDDConverterSplitsByClass(t *testing.T) {
 	}
 	filesOf := func(split string) []string {
 		out := convert(t, "x_sdd.py", data, "--split", split)
-		set, err := Read(filepath.Join(out, "images"), "", "")
+		set, err := Read(layout.Disk{}, filepath.Join(out, "images"), "", "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +78,7 @@ func TestIntegrationMagneticTileConverterWritesAnomalySet(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(data, "test.txt"), []byte(strings.Join(files, "\n")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	set, err := Read(filepath.Join(convert(t, "magnetic_tile.py", data), "images"), "", "")
+	set, err := Read(layout.Disk{}, filepath.Join(convert(t, "magnetic_tile.py", data), "images"), "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/teach/layout/annotation"
 )
 
 // CheckFiles verifies up front that all images exist and that their masks match in size. It reports all errors at once.
@@ -37,14 +38,14 @@ func (s Set) checkMask(im Image, file string) error {
 		return fmt.Errorf("mask %s is %d x %d px and %s %d x %d: give a mask of the image's size",
 			file, mask.X, mask.Y, im.File, size.X, size.Y)
 	}
-	_, err = ReadMask(s.Path(file), size.X, size.Y)
+	_, err = annotation.ReadMask(s.Path(file), size.X, size.Y)
 	return err
 }
 
 // readMasks returns the union of an image's masks, row by row, or nil if the image has no mask.
 func (s Set) readMasks(im Image, width, height int) (union []bool, _ error) {
 	for _, file := range im.Masks {
-		mask, err := ReadMask(s.Path(file), width, height)
+		mask, err := annotation.ReadMask(s.Path(file), width, height)
 		if err != nil {
 			return nil, err
 		}

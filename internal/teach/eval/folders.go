@@ -8,23 +8,35 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
-// readFolders reads a set that has a folder for each class. An image may be at any depth below its class folder.
-func readFolders(dir string, task Task, normal string) (Set, error) {
-	listing, err := files.List(dir, true)
+// readFolder reads the export of a labelling tool, or else a set that has a folder for each class. An image may be at
+// any depth below its class folder.
+func readFolder(src layout.Source, dir string, task Task, normal string) (Set, error) {
+	listing, unpaired, err := layout.Files(src, dir)
 	if err != nil {
 		return Set{}, err
 	}
 	set := Set{Task: task, Skipped: listing.Skipped}
 	split := testSplit(listing.Images)
 	names := set.addImages(listing.Images, split)
+	isClass := func(name string) bool { return layout.ClassFolder(name+"/") != "" }
+	if hasClassFolders := len(names) > 1 && slices.ContainsFunc(names, isClass); task == Detect || !hasClassFolders {
+		if export, err := readExport(src, dir, task); err != nil || len(export.Images) > 0 {
+			return export, err
+		}
+	}
 	isNormal := func(name string) bool {
-		return name == normal || normal == "" && slices.Contains(DefaultNormal(), name)
+		isDefault := func(known string) bool { return strings.EqualFold(known, name) }
+		return name == normal || normal == "" && slices.ContainsFunc(DefaultNormal(), isDefault)
+	}
+	if task == Detect {
+		return Set{}, errors.New("it has no annotations: name a COCO file, or the export of a labelling tool")
 	}
 	if task == "" {
 		set.Task = Classify
-		if len(listing.Masks) > 0 || slices.ContainsFunc(names, isNormal) {
+		if len(unpaired) > 0 || set.HasMasks() || slices.ContainsFunc(names, isNormal) {
 			set.Task = Anomaly
 		}
 	}
@@ -41,29 +53,35 @@ func readFolders(dir string, task Task, normal string) (Set, error) {
 	if err := set.checkNesting(split, names, isNormal); err != nil {
 		return Set{}, err
 	}
-	if err := set.addMasks(listing.Masks, split); err != nil {
+	if err := set.checkMasks(unpaired); err != nil {
 		return Set{}, err
 	}
 	return set, set.validateFolders(names, normal)
 }
 
 // testSplit returns the folder that contains the class folders, with a trailing slash. That is "test/" in MVTec AD and
-// MVTec LOCO, "test_public/" in MVTec AD 2, and "" if the class folders are at the top.
-func testSplit(images []string) string {
-	for _, split := range []string{"test/", "test_public/"} {
-		for _, file := range images {
-			if rest, ok := strings.CutPrefix(file, split); ok && strings.Contains(rest, "/") {
-				return split
-			}
+// MVTec LOCO, and "" if the class folders are at the top. A subset for validation counts only if there is none for
+// testing.
+func testSplit(images []layout.Image) string {
+	var splits []string
+	for _, im := range images {
+		if split, rest, _ := strings.Cut(im.Name, "/"); layout.IsTestSubset(split) && strings.Contains(rest, "/") {
+			splits = append(splits, split+"/")
 		}
 	}
-	return ""
+	if len(splits) == 0 {
+		return ""
+	}
+	return slices.MinFunc(splits, func(a, b string) int { // "test" sorts before "val".
+		return strings.Compare(strings.ToLower(a), strings.ToLower(b))
+	})
 }
 
 // addImages adds the images whose path has the form split+"CLASS/...", and skips the rest. It returns the sorted class
 // names.
-func (s *Set) addImages(images []string, split string) (classes []string) {
-	for _, file := range images {
+func (s *Set) addImages(images []layout.Image, split string) (classes []string) {
+	for _, im := range images {
+		file := im.Name
 		rest, inSplit := strings.CutPrefix(file, split)
 		switch class, _, inFolder := strings.Cut(rest, "/"); {
 		case !inSplit:
@@ -71,7 +89,7 @@ func (s *Set) addImages(images []string, split string) (classes []string) {
 		case !inFolder:
 			s.skip(file, "not in the folder of a class")
 		default:
-			s.Images = append(s.Images, Image{File: file, Class: class})
+			s.Images = append(s.Images, Image{File: file, Class: class, Masks: im.Masks})
 			classes = append(classes, class)
 		}
 	}
@@ -97,64 +115,29 @@ func (s Set) checkNesting(split string, classes []string, isNormal func(string) 
 	return nil
 }
 
-// pairingKey returns a key that is the same for the paths of an image and of its mask. For example, both test/cut/0.png
-// and ground_truth/cut/0.png give "cut/0".
-func pairingKey(file, split string) string {
-	folders := strings.Split(path.Dir(file), "/")
-	folders = slices.DeleteFunc(folders, func(name string) bool {
-		return name+"/" == split || files.HasMaskFolderName(name) || strings.EqualFold(name, "images")
-	})
-	return path.Join(path.Join(folders...), files.Stem(path.Base(file)))
-}
-
-// addMasks pairs each defect mask with its image, by comparing the pairingKey of their paths. For example, the image
-// cut/0.png matches masks with these keys:
-//   - cut/0 or cut/0_mask (MVTec AD, MVTec AD 2, Anomalib, and masks stored beside their images)
-//   - cut/0/* (MVTec LOCO, which has one mask per defect)
-//   - 0 or 0_mask (Anomalib with a single folder of masks)
-//
-// An unmatched mask is an error. Ignoring it would make some defective image count as good.
-func (s *Set) addMasks(masks []string, split string) error {
-	byKey := map[string][]*Image{}
-	for i := range s.Images {
-		im := &s.Images[i]
-		key := pairingKey(im.File, split)
-		byKey[key] = append(byKey[key], im)
-		if short, ok := strings.CutPrefix(key, im.Class+"/"); ok {
-			byKey[short] = append(byKey[short], im)
+// checkMasks leaves out the masks that the task does not need. A mask without an image is an error, because ignoring it
+// would make some defective image count as good.
+func (s *Set) checkMasks(unpaired []string) error {
+	const unneeded = "a mask that belongs to no defective image of the set"
+	for i, im := range s.Images {
+		if s.Task != Anomaly || im.Class == s.Normal {
+			for _, mask := range im.Masks {
+				s.skip(mask, map[bool]string{true: unneeded, false: files.IsAMask}[s.Task == Anomaly])
+			}
+			s.Images[i].Masks = nil
 		}
 	}
-	for _, mask := range masks {
-		key := pairingKey(mask, split)
-		found, defective := s.imagesOfMask(key, byKey)
-		class, _, inFolder := strings.Cut(key, "/")
-		switch {
+	for _, mask := range unpaired {
+		switch class := layout.ClassFolder(mask); {
 		case s.Task != Anomaly:
 			s.skip(mask, files.IsAMask)
-		case len(defective) == 1:
-			defective[0].Masks = append(defective[0].Masks, mask)
-		case len(defective) > 1:
-			return fmt.Errorf("the mask %s fits both %s and %s: put the masks into a subfolder for each class",
-				mask, defective[0].File, defective[1].File)
-		case found, inFolder && !slices.Contains(s.Classes, class):
-			s.skip(mask, "a mask that belongs to no defective image of the set")
+		case class != "" && !slices.Contains(s.Classes, class):
+			s.skip(mask, unneeded)
 		default:
 			return fmt.Errorf("the mask %s has no image of its name: add it, or take the mask away", mask)
 		}
 	}
 	return nil
-}
-
-// imagesOfMask returns the defective images that a ground-truth mask could belong to, given the pairingKey of the
-// mask's path. found is true if any image matches, even a good one.
-func (s Set) imagesOfMask(key string, byKey map[string][]*Image) (found bool, defective []*Image) {
-	withoutSuffix, _ := files.CutMaskSuffix(key)
-	for _, k := range []string{key, withoutSuffix, path.Dir(key)} {
-		if images := byKey[k]; images != nil {
-			return true, slices.DeleteFunc(slices.Clone(images), func(im *Image) bool { return im.Class == s.Normal })
-		}
-	}
-	return false, nil
 }
 
 // validateFolders returns an error if the set lacks the folders or masks that its task needs.

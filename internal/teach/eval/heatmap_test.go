@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
 func pngOf(width, height int, grey []byte) []byte {
@@ -118,7 +119,7 @@ func anomalySet(t *testing.T) Set {
 	left := []byte{255, 128, 127, 0, 255, 128, 127, 0}
 	write(t, filepath.Join(dir, "cut/1_mask.png"), pngOf(4, 2, left))
 	write(t, filepath.Join(dir, "dent/1_mask.png"), pngOf(4, 2, left))
-	set, err := Read(dir, "", "")
+	set, err := Read(layout.Disk{}, dir, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

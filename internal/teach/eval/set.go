@@ -2,11 +2,12 @@ package eval
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/teach/layout"
+	"github.com/assay-vision/assay/models"
 )
 
 // Task is the kind of model that a data set evaluates.
@@ -14,7 +15,7 @@ type Task string
 
 // Each task expects its data set in a different layout.
 const (
-	Detect   Task = "detect"   // Detect sets are COCO files with bounding boxes.
+	Detect   Task = "detect"   // Detect sets have bounding boxes, as in a COCO file.
 	Classify Task = "classify" // Classify sets have one folder of images per class.
 	// Anomaly is anomaly detection. Its data sets have one folder of normal images, one folder per defect type, and
 	// optional masks.
@@ -26,13 +27,11 @@ type Set struct {
 	Task   Task
 	Dir    string // Dir is the data set's folder. All file paths are relative to it.
 	Images []Image
-	// Classes lists the class names. For a Detect set, these are the COCO categories in file order. For other sets,
+	// Classes lists the class names. For a Detect set, these are in the order of the annotations. For other sets,
 	// they are the sorted folder names, excluding the folder of normal images.
 	Classes []string
 	// Truths lists the annotated objects of a Detect set. Each Truth.Image is an index into Images.
 	Truths []Truth
-	// Empty names the annotations of a Detect set that are left out, because their boxes have no area.
-	Empty  []string
 	Normal string   // Normal names the folder of defect-free images in an Anomaly set.
 	Notes  []string // warnings about skipped or reinterpreted entries
 	// Skipped lists the files of a folder that are used neither as images nor as masks.
@@ -52,40 +51,36 @@ type Image struct {
 	Masks []string
 }
 
-// DefaultNormal returns the default names for the folder of normal images, as used by the MVTec AD and Magnetic Tile
-// data sets.
-func DefaultNormal() []string { return []string{"good", "MT_Free"} }
+// DefaultNormal returns the default names for the folder of normal images, in any letter case. They are the names that
+// teaching knows, and that of the Magnetic Tile data set.
+func DefaultNormal() []string { return append(models.GoodLabels(), "MT_Free") }
 
 // HasMasks reports whether the set has masks, which pixel metrics require.
 func (s Set) HasMasks() bool {
 	return slices.ContainsFunc(s.Images, func(im Image) bool { return len(im.Masks) > 0 })
 }
 
-// Read reads a data set from a COCO file or a folder. If the set is inconsistent, the error names the offending file.
-// The argument `normal` names the subfolder of defect-free images. If it is empty, the names from DefaultNormal are
+// Read reads a data set from an annotation file or a folder. If the set is inconsistent, the error names the offending
+// file. The argument `normal` names the subfolder of defect-free images. If it is empty, the names from DefaultNormal are
 // tried.
-// If task is empty, Read guesses it. A folder with masks or a subfolder of defect-free images is an Anomaly set. Any
-// other folder is a Classify set.
-func Read(name string, task Task, normal string) (Set, error) {
-	info, err := os.Stat(name)
-	if err != nil {
+// If task is empty, Read guesses it. The export of a labelling tool is a Detect set. A folder with masks or a subfolder
+// of defect-free images is an Anomaly set. Any other folder is a Classify set.
+func Read(src layout.Source, name string, task Task, normal string) (set Set, _ error) {
+	isDir, err := src.IsDir(src.Abs(name))
+	switch {
+	case err != nil:
 		return Set{}, fmt.Errorf("open the set: %w", err)
+	case isDir:
+		set, err = readFolder(src, name, task, normal)
+		set.Dir = src.Local(src.Abs(name))
+	case task != "" && task != Detect:
+		return Set{}, fmt.Errorf("the set %s is a file of annotations: for the task %s name a folder", name, task)
+	default:
+		set, err = readFile(src.Local(src.Abs(name)))
 	}
-	if !info.IsDir() {
-		if task != "" && task != Detect {
-			return Set{}, fmt.Errorf("the set %s is a file, which is read as COCO: for the task %s name a folder",
-				name, task)
-		}
-		return ReadCOCO(name)
-	}
-	if task == Detect {
-		return Set{}, fmt.Errorf("the set %s is a folder: for the task %s name a COCO file", name, task)
-	}
-	set, err := readFolders(name, task, normal)
 	if err != nil {
 		return Set{}, fmt.Errorf("read the set %s: %w", name, err)
 	}
-	set.Dir = name
 	return set, nil
 }
 

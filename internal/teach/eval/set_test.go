@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
 // folder creates a temporary directory with the given files, all empty. Their content does not matter, because a data
@@ -117,6 +119,13 @@ func TestReadDetectsTheLayout(t *testing.T) {
 			images:  []string{"dent/1.bmp dent dent/1_label.bmp", "dent/2.tif dent dent/2.png", "good/1.pgm good "},
 		},
 		{
+			name:    "the names that teaching knows",
+			files:   []string{"train/OK/0.png", "valid/dent/1.png", "valid/OK/1.png", "valid/@eaDir/1.png"},
+			want:    Anomaly,
+			classes: []string{"dent"},
+			images:  []string{"valid/OK/1.png OK ", "valid/dent/1.png dent "},
+		},
+		{
 			name:    "no masks",
 			files:   []string{"dent/1.png", "good/1.png"},
 			want:    Anomaly,
@@ -133,7 +142,7 @@ func TestReadDetectsTheLayout(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			set, err := Read(folder(t, c.files...), c.task, c.normal)
+			set, err := Read(layout.Disk{}, folder(t, c.files...), c.task, c.normal)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -186,7 +195,7 @@ func TestReadAccountsForEveryImage(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := append(strings.Fields(strings.Join(c.images, " ")), c.skipped...)
-			set, err := Read(folder(t, all...), "", "")
+			set, err := Read(layout.Disk{}, folder(t, all...), "", "")
 			if err != nil || !slices.Equal(set.Classes, []string{c.class}) {
 				t.Fatalf("got the classes %q, %v; want %s", set.Classes, err, c.class)
 			}
@@ -228,17 +237,17 @@ func TestReadRejectsInvalidSets(t *testing.T) {
 			"7_mask.png has no image",
 		},
 	} {
-		_, err := Read(folder(t, c.files...), c.task, c.normal)
+		_, err := Read(layout.Disk{}, folder(t, c.files...), c.task, c.normal)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: error %v, want one that says %q", c.files, err, c.want)
 		}
 	}
 	dir := folder(t, "a.json")
-	_, err := Read(filepath.Join(dir, "a.json"), Classify, "")
+	_, err := Read(layout.Disk{}, filepath.Join(dir, "a.json"), Classify, "")
 	if err == nil || !strings.Contains(err.Error(), "name a folder") {
 		t.Errorf("a file for classes: %v", err)
 	}
-	if _, err := Read(filepath.Join(dir, "none"), "", ""); err == nil {
+	if _, err := Read(layout.Disk{}, filepath.Join(dir, "none"), "", ""); err == nil {
 		t.Error("a set that is not there: no error")
 	}
 }

@@ -74,7 +74,7 @@ func (l *labeller) whyNotAssumed(folders []string, byFolder map[string][]*Image)
 		im := byFolder[dir][0]
 		foldersOf[im.arg]++
 		isAlone := len(l.args) == 1 && len(l.Images) == 0 || areFiles && parents[filepath.Dir(dir)] <= 1
-		switch unread := l.unreadAnnotation(im); {
+		switch unread := l.unreadAnnotation(byFolder[dir]); {
 		case l.req.Assume == AssumeBad:
 		case unread != "":
 			return fmt.Sprintf(
@@ -91,38 +91,6 @@ func (l *labeller) whyNotAssumed(folders []string, byFolder map[string][]*Image)
 	return ""
 }
 
-// unreadAnnotation returns a file that seems to annotate an image in a format that this package does not read, such as
-// Pascal VOC, LabelMe or Roboflow's CSV, or "".
-func (l *labeller) unreadAnnotation(im *Image) string {
-	dir := filepath.Dir(im.Path)
-	stems := l.imageStems(dir)
-	for _, folder := range []string{
-		dir, l.subfolder(dir, "annotations"),
-		l.subfolder(filepath.Dir(dir), "annotations"), l.subfolder(filepath.Dir(dir), "labels"),
-	} {
-		for _, file := range l.filesIn(folder, ".xml", ".json", ".jsonl", ".csv", ".txt") {
-			name := strings.TrimPrefix(strings.ToLower(filepath.Base(file)), "_")
-			if stems[stemOf(file)] && hasExt(file, ".xml", ".json") ||
-				folder == dir &&
-					(strings.HasPrefix(name, "annotations.") || name == "classes.csv" || name == "labels.csv") {
-				return file
-			}
-		}
-	}
-	// YOLO files may lie in a folder whose name does not match that of the images.
-	for _, file := range slices.Sorted(maps.Keys(l.others)) {
-		if !l.others[file] && hasExt(file, ".txt") {
-			if data, _ := l.src.ReadFile(file); yoloLine.Match(data) {
-				return file
-			}
-		}
-	}
-	if parent := filepath.Dir(dir); isImagesFolder(filepath.Base(parent)) {
-		return l.subfolder(filepath.Dir(parent), "labels")
-	}
-	return ""
-}
-
 // refusal returns the UnlabelledError for l.doubts.
 func (l *labeller) refusal(unlabelled map[string][]*Image) error {
 	err := &UnlabelledError{}
@@ -130,7 +98,7 @@ func (l *labeller) refusal(unlabelled map[string][]*Image) error {
 	for _, dir := range slices.Sorted(maps.Keys(l.doubts)) {
 		byReason[l.doubts[dir]] = append(byReason[l.doubts[dir]], l.show(dir))
 		// A list of files may leave out some images of the folder on purpose.
-		if images := unlabelled[dir]; len(images) > 0 && images[0].arg.isFile && len(images) < len(l.imageStems(dir)) {
+		if images := unlabelled[dir]; len(images) > 0 && images[0].arg.isFile && len(images) < len(l.imagesIn(dir)) {
 			for _, im := range images {
 				err.Paths = append(err.Paths, l.show(im.Path))
 			}

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 )
 
@@ -12,18 +13,21 @@ import (
 // parts/*. If the folders are train and others such as test, the classes lie one level deeper. Image.Name begins with
 // the class. The second result has the names of all classes, including those without an image.
 func Classes(src Source, paths []string) (_ Set, names []string, _ error) {
-	r, err := list(src, paths)
-	if err != nil {
+	r := newReader(src)
+	if err := r.list(paths); err != nil {
 		return Set{}, nil, err
 	}
 	var folders []string
 	for _, a := range r.args {
-		if !a.isFile {
+		if !a.isFile && !inspection.IsSystemFile(filepath.Base(a.path)) {
 			folders = append(folders, a.path)
 		}
 	}
 	if len(r.args) == 1 {
 		folders = r.classFolders(folders)
+		if len(folders) == 1 && hasExt(r.args[0].path, ".zip") { // An archive usually has the folder that was packed.
+			folders = r.classFolders(folders)
+		}
 	}
 	isOther := func(dir string) bool { return !isSplit(filepath.Base(dir)) }
 	hasSplits := !slices.ContainsFunc(folders, isOther) &&

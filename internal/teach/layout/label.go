@@ -189,9 +189,9 @@ func (l *labeller) find(im *Image) (f finding) {
 		case isGoodName(name), isBadName(name):
 			f = l.withKnownName(f, dir, root)
 		case f.isFlag && f.truth == good:
-			f.isNested = true
+			f.isNested = im.Annotation == ""
 		case !f.isFlag && l.withGood[classRoot(filepath.Dir(dir))] && !f.isNested && !isDataSet:
-			f = finding{truth: bad, class: name, folder: dir, isByPlace: true}
+			f = finding{truth: bad, class: strings.TrimSuffix(name, ".zip"), folder: dir, isByPlace: true}
 			if mayMeanGood(name) {
 				f.doubted = dir
 				f.doubt = "lies beside a folder of good parts, so it would be a class of defects, but its name may mean good"
@@ -241,6 +241,9 @@ func (l *labeller) label(im *Image) error {
 	case im.Annotation != "":
 		if l.req.Assume == AssumeBad { // The person has said that these are bad parts, also those without a box.
 			f.truth = bad
+		} else if e := l.exportOf(im); l.whyNotGood(e) != "" {
+			l.doubts[folderToName(im, e)] = l.whyNotGood(e)
+			return nil
 		}
 		return l.addLabelled(im, f)
 	case l.annotated[filepath.Dir(im.Path)] || im.arg.isAnnotated && !im.arg.isFile:
@@ -249,6 +252,14 @@ func (l *labeller) label(im *Image) error {
 		l.unlabelled = append(l.unlabelled, im)
 	}
 	return nil
+}
+
+// folderToName returns the folder that a person would name to give a label to the given images of an export.
+func folderToName(im *Image, e *export) string {
+	if isWithin(e.root, im.arg.dir()) {
+		return e.root
+	}
+	return im.arg.dir()
 }
 
 const needsRecursive = "in a sub-folder, which needs --recursive"
@@ -279,7 +290,8 @@ func (l *labeller) addLabelled(im *Image, f finding) error {
 		l.warn("%s is a class of defects, because it lies beside a folder of good parts, so even its images without a "+
 			"box are labelled bad", l.show(f.folder))
 	}
-	if len(defects) > maxBoxes {
+	hasCrowd := slices.ContainsFunc(defects, isCrowd)
+	if len(defects) > maxBoxes && !hasCrowd {
 		return invalid("%s marks %d defects in %s, and the collection takes at most %d: join neighbouring boxes",
 			im.Annotation, len(defects), l.show(im.Path), maxBoxes)
 	}
@@ -290,6 +302,14 @@ func (l *labeller) addLabelled(im *Image, f finding) error {
 	if im.Class == "" && len(defects) > 0 && !isBadName(defects[0].Class) &&
 		!slices.ContainsFunc(defects, isOtherClass) {
 		im.Class = defects[0].Class
+	}
+	// Teaching takes whatever lies outside a bad image's boxes for good, which a crowd of defects is not.
+	if hasCrowd {
+		im.Boxes = nil
+		l.warn(
+			"%s marks defects as a crowd, a point or a tag, so those images are bad, but have no boxes",
+			im.Annotation,
+		)
 	}
 	l.add(im, f.folder)
 	return nil

@@ -1,5 +1,5 @@
-// Package layout reads the folders that people teach from: COCO files, YOLO's label files, Roboflow's exports of both,
-// masks as in MVTec AD, and folders that are named after a label (ADR 0190).
+// Package layout reads the folders that people teach from: the exports of labelling tools, masks as in MVTec AD, and
+// folders that are named after a label (ADR 0190). Package annotation parses the tools' files.
 //
 // Read returns the images with their boxes, and does not interpret the boxes' classes. Label also decides whether each
 // image shows a good or a bad part. Neither function changes a file or needs a node.
@@ -10,28 +10,27 @@ import (
 	"image"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/teach/layout/annotation"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// A Box is an annotated object or defect, in px of the upright image. It lies within the image.
-type Box struct {
-	inspection.Box
-	Class string // Class is empty for a box that comes from a mask.
-}
+// A Box is an annotated object or defect. It lies within the image.
+type Box = annotation.Box
 
 // An Image is an image file with all that its folders and annotations say about it.
 type Image struct {
-	Path string // Path is the file's absolute path.
+	Path string // Path is the file's absolute path, which may lead into a ZIP file.
+	// Local is where the file can be opened. It differs from Path for an image that was unpacked.
+	Local string
 	// Name is a short name for the collection, which begins with a folder, as in "good/1.png" or "test/crack/1.png".
 	Name string
 	// Folder is the folder under which the image is counted for the user, written as the user would write it.
 	Folder string
-	// Table is the absolute path of the folder whose frames.csv applies to the image, or "".
+	// Table is the local path of the folder whose frames.csv applies to the image, or "".
 	Table string
 	// Reserved is true if the image lies in a folder such as val or test, and so must not be taught.
 	Reserved bool
@@ -40,7 +39,8 @@ type Image struct {
 	// that is listed without a box.
 	Annotation      string
 	Boxes           []Box
-	View, Reference string // A COCO file may state these two.
+	View, Reference string   // A COCO file may state these two.
+	Masks           []string // Masks has the paths of the masks that mark the image's defects.
 
 	// Label sets the remaining fields, and then leaves only the defects in Boxes.
 	Bad   bool
@@ -91,14 +91,19 @@ func Read(src Source, paths ...string) (Set, error) {
 	}
 	r.markReserved(len(paths))
 	for _, im := range r.images {
-		if im.Annotation == "" {
+		switch {
+		case im.Annotation == "":
 			r.skip(im.Path, notListed)
-		} else {
+		case slices.ContainsFunc(im.Boxes, isCrowd):
+			r.skip(im.Path, "has a crowd, a point or a tag, so not every object has a box of its own")
+		default:
 			r.add(im, "")
 		}
 	}
 	return r.Set, nil
 }
+
+func isCrowd(b Box) bool { return b.IsCrowd }
 
 // argument is one of the paths that the user has given.
 type argument struct {
@@ -122,21 +127,31 @@ type reader struct {
 	args   []*argument
 	images []*Image
 	byPath map[string]*Image
+	byStem map[string][]string // byStem has the paths of r.images.
 	masks  []string
+	// base is the folder from which paths are shown, or "" to show them as the user has written them.
+	base string
 	// others has the files that are neither images nor masks. The value is true once a file was read as an annotation.
 	others map[string]bool
 	// annotated has the folders for whose images there are annotations, even if these list none of r.images.
 	annotated map[string]bool
-	entries   map[string]Entries
+	exports   map[string]*export // exports has the exports by their roots.
+	// inTestSubset has the images whose subset a file states. The value is false for the subset train.
+	inTestSubset map[*Image]bool
+
+	// These fields only cache what the source has answered.
+	entries     map[string]Entries
+	stems       map[string]map[string][]string
+	nearbyFiles []string
 }
 
 // read finds the images under the paths, and gives them their annotations.
 func read(src Source, paths []string) (*reader, error) {
-	r, err := list(src, paths)
-	if err != nil {
+	r := newReader(src)
+	if err := r.list(paths); err != nil {
 		return nil, err
 	}
-	for _, readFormat := range []func() error{r.readCOCO, r.readYOLO, r.readMasks} {
+	for _, readFormat := range []func() error{r.readListed, r.readYOLO, r.readMasks, r.readExportFiles} {
 		if err := readFormat(); err != nil {
 			return nil, err
 		}
@@ -151,6 +166,9 @@ func invalid(format string, args ...any) error {
 
 // show returns a path as the user would write it, which is relative unless the user has given an absolute path.
 func (r *reader) show(path string) string {
+	if r.base != "" {
+		return filepath.ToSlash(relative(r.base, path))
+	}
 	if slices.ContainsFunc(r.args, func(a *argument) bool { return filepath.IsAbs(a.given) }) {
 		return path
 	}
@@ -192,7 +210,7 @@ func (r *reader) add(im *Image, labelled string) {
 func (r *reader) tableFor(im *Image, top string) string {
 	for _, dir := range slices.Backward(foldersDown(top, filepath.Dir(im.Path))) {
 		if r.isFile(filepath.Join(dir, files.FramesCSV)) {
-			return dir
+			return r.src.Local(dir)
 		}
 	}
 	return ""
@@ -218,6 +236,17 @@ func (r *reader) markReserved(expandable int) {
 			return isTestSplit(filepath.Base(dir))
 		})
 	}
+	// What a file states outweighs the folders' names, unless it leaves nothing to teach from. For example, a data.yaml
+	// may name one folder only under val.
+	isTaught := func(im *Image) bool {
+		isTest, isStated := r.inTestSubset[im]
+		return !isTest && (isStated || !im.Reserved)
+	}
+	if slices.ContainsFunc(r.images, isTaught) {
+		for _, im := range r.images {
+			im.Reserved = !isTaught(im)
+		}
+	}
 }
 
 // annotate records that `file` lists an image with the given boxes. It refuses a box that lies outside the image, and
@@ -227,11 +256,11 @@ func (r *reader) annotate(im *Image, file string, size image.Point, boxes []Box)
 	const overhang = 0.02
 	w, h := float64(size.X), float64(size.Y)
 	for i, b := range boxes {
-		if size == (image.Point{}) {
-			break
+		if size == (image.Point{}) || b.IsCrowd && !b.HasArea() {
+			continue
 		}
 		inside := inspection.Box{X1: max(b.X1, 0), Y1: max(b.Y1, 0), X2: min(b.X2, w), Y2: min(b.Y2, h)}
-		fits := b.W()-inside.W() <= overhang*w+1 && b.H()-inside.H() <= overhang*h+1
+		fits := b.IsOutline || b.W()-inside.W() <= overhang*w+1 && b.H()-inside.H() <= overhang*h+1
 		if !fits || !(inside.W() > 0 && inside.H() > 0) {
 			return invalid(
 				"%s: the box from (%.0f, %.0f) to (%.0f, %.0f) does not lie within %s, which has %d x %d px: "+
@@ -248,6 +277,8 @@ func (r *reader) annotate(im *Image, file string, size image.Point, boxes []Box)
 		}
 		boxes[i].Box = inside
 	}
+	boxes = annotation.Distinct(boxes)
+	r.exportOf(im).declare(file, nil, len(boxes) > 0)
 	if im.Annotation == "" {
 		im.Annotation = r.show(file)
 		im.Boxes = boxes
@@ -256,16 +287,11 @@ func (r *reader) annotate(im *Image, file string, size image.Point, boxes []Box)
 	} else if (len(im.Boxes) == 0) != (len(boxes) == 0) {
 		return invalid("%s and %s disagree on whether %s has a box: remove the outdated file",
 			im.Annotation, r.show(file), r.show(im.Path))
-	} else if len(im.Boxes) != len(boxes) && !r.isMask(file) {
+	} else if len(im.Boxes) != len(boxes) && isText(file) {
 		return invalid("%s and %s give %s different boxes: remove the outdated file",
 			im.Annotation, r.show(file), r.show(im.Path))
 	}
 	return nil
-}
-
-func (r *reader) isMask(file string) bool {
-	ext := strings.ToLower(filepath.Ext(file))
-	return ext != ".json" && ext != ".txt"
 }
 
 // missingImage returns the error for an annotation with boxes whose image does not exist. The image may have been

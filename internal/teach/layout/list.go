@@ -6,31 +6,39 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// list returns a reader that has all files under the paths. A file under several paths belongs to the first.
-func list(src Source, paths []string) (*reader, error) {
-	r := &reader{
-		src:       src,
-		byPath:    map[string]*Image{},
-		others:    map[string]bool{},
-		annotated: map[string]bool{},
-		entries:   map[string]Entries{},
+func newReader(src Source) *reader {
+	return &reader{
+		src:          src,
+		byPath:       map[string]*Image{},
+		others:       map[string]bool{},
+		annotated:    map[string]bool{},
+		byStem:       map[string][]string{},
+		exports:      map[string]*export{},
+		inTestSubset: map[*Image]bool{},
+		entries:      map[string]Entries{},
+		stems:        map[string]map[string][]string{},
 	}
+}
+
+// list finds all files under the paths. A file under several paths belongs to the first.
+func (r *reader) list(paths []string) error {
 	for _, path := range paths {
-		isDir, err := src.IsDir(src.Abs(path))
+		isDir, err := r.src.IsDir(r.src.Abs(path))
 		if err != nil || path == "" {
-			return nil, invalid("%q cannot be read: name a folder or an image that exists", path)
+			return invalid("%q cannot be read: name a folder or an image that exists", path)
 		}
-		r.args = append(r.args, &argument{given: path, path: src.Abs(path), isFile: !isDir})
+		r.args = append(r.args, &argument{given: path, path: r.src.Abs(path), isFile: !isDir})
 	}
 	listed := map[string]bool{}
 	for _, a := range r.args {
-		if !a.isFile {
+		if !a.isFile && !inspection.IsSystemFile(filepath.Base(a.path)) { // The shell's * matches __MACOSX.
 			if err := r.listFolder(a); err != nil {
-				return nil, err
+				return err
 			}
 			continue
 		}
@@ -39,14 +47,14 @@ func list(src Source, paths []string) (*reader, error) {
 			r.masks = append(r.masks, r.masksIn(a.dir())...)
 		}
 		switch {
-		case slices.Contains(r.masks, a.path):
+		case slices.Contains(r.masks, a.path), inspection.IsSystemFile(filepath.Base(a.path)):
 		case formats.HasImageExtension(a.path) || !isText(a.path): // The upload recognises an image by its content.
 			r.addImage(a, a.path)
 		default:
 			r.others[a.path] = false
 		}
 	}
-	return r, nil
+	return nil
 }
 
 func (r *reader) listFolder(a *argument) error {
@@ -89,7 +97,8 @@ func (r *reader) masksIn(dir string) (masks []string) {
 
 func (r *reader) addImage(a *argument, path string) {
 	if r.byPath[path] == nil {
-		r.byPath[path] = &Image{Path: path, arg: a}
+		r.byPath[path] = &Image{Path: path, Local: r.src.Local(path), arg: a}
+		r.byStem[stemOf(path)] = append(r.byStem[stemOf(path)], path)
 		r.images = append(r.images, r.byPath[path])
 	}
 }
@@ -97,9 +106,7 @@ func (r *reader) addImage(a *argument, path string) {
 // skipOthers names the files that are neither images nor annotations. It passes over what an export is known to bring.
 func (r *reader) skipOthers() {
 	for _, path := range slices.Sorted(maps.Keys(r.others)) {
-		name := strings.ToLower(filepath.Base(path))
-		isOfExport := strings.HasPrefix(name, "readme") || strings.HasPrefix(name, "license") || hasExt(name, ".cache")
-		if !r.others[path] && name != files.FramesCSV && !isOfExport {
+		if !r.others[path] && !strings.EqualFold(filepath.Base(path), files.FramesCSV) && !isExportFile(path) {
 			r.skip(path, files.NotAnImage)
 		}
 	}
@@ -107,9 +114,43 @@ func (r *reader) skipOthers() {
 
 func (r *reader) entriesOf(dir string) Entries {
 	if _, known := r.entries[dir]; !known {
-		r.entries[dir] = r.src.Entries(dir)
+		e := r.src.Entries(dir)
+		r.entries[dir] = Entries{
+			Files:   slices.DeleteFunc(e.Files, inspection.IsSystemFile),
+			Folders: slices.DeleteFunc(e.Folders, inspection.IsSystemFile),
+		}
 	}
 	return r.entries[dir]
+}
+
+// imagesIn returns the paths of the images in a folder by their stems, including the images that were not given.
+func (r *reader) imagesIn(dir string) map[string][]string {
+	if r.stems[dir] == nil {
+		r.stems[dir] = map[string][]string{}
+		for _, name := range r.entriesOf(dir).Files {
+			path := filepath.Join(dir, name)
+			if r.byPath[path] != nil || formats.HasImageExtension(name) && !slices.Contains(r.masks, path) {
+				r.stems[dir][stemOf(name)] = append(r.stems[dir][stemOf(name)], path)
+			}
+		}
+	}
+	return r.stems[dir]
+}
+
+// readLines returns the trimmed lines of a text file, including the empty ones.
+func (r *reader) readLines(file string) ([]string, error) {
+	data, err := r.src.ReadFile(file)
+	if err != nil {
+		return nil, invalid("%s cannot be read (%v): make it readable", r.show(file), err)
+	}
+	if data, err = inspection.DecodeText(data); err != nil {
+		return nil, invalid("%s: %v", r.show(file), err)
+	}
+	lines := strings.Split(string(data), "\n")
+	for i := range lines {
+		lines[i] = strings.TrimSpace(lines[i])
+	}
+	return lines, nil
 }
 
 func (r *reader) isFile(path string) bool {
@@ -173,7 +214,8 @@ func hasExt(name string, extensions ...string) bool {
 }
 
 func isText(name string) bool {
-	return hasExt(name, ".json", ".txt", ".yaml", ".yml", ".csv", ".xml", ".md", ".names", ".labels", ".cache")
+	return hasExt(name, tableExtensions...) ||
+		hasExt(name, ".txt", ".yaml", ".yml", ".md", ".names", ".labels", ".data", ".cache")
 }
 
 func stemOf(path string) string { return files.Stem(filepath.Base(path)) }

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
-	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/layout/annotation"
 )
 
 // maxBoxes is the number of defects that the collection takes for one image.
@@ -18,40 +18,54 @@ const maxBoxes = 32
 
 // readMasks gives each image the boxes around the marked areas of its masks. A black mask lists an image without a box.
 func (r *reader) readMasks() error {
-	masks := slices.Concat(r.masks, r.masksBeside())
-	slices.Sort(masks)
+	unpaired, err := r.pairMasks(slices.Concat(r.masks, r.masksBeside()))
+	if err != nil {
+		return err
+	}
+	for _, mask := range unpaired {
+		owner := r.folderWith(mask)
+		if owner == nil {
+			continue
+		}
+		if !files.HasMaskFolderName(filepath.Base(owner.path)) {
+			if boxes, err := r.maskBoxes(mask, image.Point{}); err != nil || len(boxes) > 0 {
+				return r.missingImage(mask, "of that name")
+			}
+		}
+		r.skip(mask, files.IsAMask)
+	}
+	return r.addMasks()
+}
+
+// pairMasks sets Image.Masks, and returns the masks that belong to no image.
+func (r *reader) pairMasks(masks []string) (unpaired []string, _ error) {
+	masks = slices.Sorted(slices.Values(masks))
 	byKey := map[string][]*Image{}
 	for _, im := range r.images {
 		for _, key := range imageKeys(im.Path) {
 			byKey[key] = append(byKey[key], im)
 		}
 	}
-	masksOf := map[*Image][]string{}
 	for _, mask := range slices.Compact(masks) {
 		candidates := imagesOfMask(mask, byKey)
 		images := slices.DeleteFunc(slices.Clone(candidates), func(im *Image) bool { return r.isOfTestImage(mask, im) })
 		switch {
 		case len(images) == 0 && len(candidates) > 0:
 		case len(images) == 1:
-			masksOf[images[0]] = append(masksOf[images[0]], mask)
+			images[0].Masks = append(images[0].Masks, mask)
 		case len(images) > 1:
-			return invalid("the mask %s fits both %s and %s: put the masks into a subfolder for each class",
+			return nil, invalid("the mask %s fits both %s and %s: put the masks into a subfolder for each class",
 				r.show(mask), r.show(images[0].Path), r.show(images[1].Path))
-		case r.folderWith(mask) != nil && !files.HasMaskFolderName(filepath.Base(r.folderWith(mask).path)):
-			if boxes, err := r.maskBoxes(mask, image.Point{}); err != nil || len(boxes) > 0 {
-				return r.missingImage(mask, "of that name")
-			}
-			fallthrough
-		case r.folderWith(mask) != nil:
-			r.skip(mask, files.IsAMask)
+		default:
+			unpaired = append(unpaired, mask)
 		}
 	}
-	return r.addMasks(masksOf)
+	return unpaired, nil
 }
 
-func (r *reader) addMasks(masksOf map[*Image][]string) error {
+func (r *reader) addMasks() error {
 	for _, im := range r.images {
-		if len(masksOf[im]) == 0 {
+		if len(im.Masks) == 0 {
 			continue
 		}
 		size, err := r.src.Size(im.Path)
@@ -59,14 +73,14 @@ func (r *reader) addMasks(masksOf map[*Image][]string) error {
 			size = image.Point{}
 		}
 		var boxes []Box
-		for _, mask := range masksOf[im] {
+		for _, mask := range im.Masks {
 			found, err := r.maskBoxes(mask, size)
 			if err != nil {
 				return invalid("%v", err)
 			}
 			boxes = append(boxes, found...)
 		}
-		if err := r.annotate(im, masksOf[im][0], size, joinSpecks(boxes)); err != nil {
+		if err := r.annotate(im, im.Masks[0], size, joinSpecks(boxes)); err != nil {
 			return err
 		}
 	}
@@ -83,7 +97,7 @@ func (r *reader) isOfTestImage(mask string, im *Image) bool {
 		func(dir string) bool { return dir != root && isSplit(filepath.Base(dir)) }) {
 		return false
 	}
-	return r.imageStems(filepath.Join(root, "test", filepath.Base(class)))[stemOf(im.Path)]
+	return r.imagesIn(filepath.Join(root, "test", filepath.Base(class)))[stemOf(im.Path)] != nil
 }
 
 // masksBeside returns the masks in folders such as ground_truth that lie beside or above the arguments.
@@ -149,7 +163,7 @@ func (r *reader) maskBoxes(file string, size image.Point) (boxes []Box, _ error)
 			size = im.Bounds().Size()
 		}
 	}
-	marked, err := eval.DecodeMask(r.show(file), data, size.X, size.Y)
+	marked, err := annotation.DecodeMask(r.show(file), data, size.X, size.Y)
 	for i := range marked {
 		if marked[i] {
 			a := clearArea(marked, size, image.Pt(i%size.X, i/size.X))
@@ -191,12 +205,7 @@ func joinSpecks(boxes []Box) []Box {
 		for _, b := range boxes {
 			key := int(b.Y1/cell)<<24 + int(b.X1/cell)
 			if o, isTaken := joined[key]; isTaken {
-				b.Box = inspection.Box{
-					X1: min(b.X1, o.X1),
-					Y1: min(b.Y1, o.Y1),
-					X2: max(b.X2, o.X2),
-					Y2: max(b.Y2, o.Y2),
-				}
+				b.Box = annotation.Union(b.Box, o.Box)
 			}
 			joined[key] = b
 		}

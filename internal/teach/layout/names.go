@@ -8,10 +8,12 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+const splitSuffix = `(\d{4}|_public|[ _-]?(data|images|set))?(\.zip)?$`
+
 var (
-	// COCO appends a year to the name of a split, and MVTec AD 2 has test_public.
-	trainSplit = regexp.MustCompile(`(?i)^train(ing|\d{4})?$`)
-	testSplit  = regexp.MustCompile(`(?i)^(val|valid|validation|test)(\d{4}|_public)?$`)
+	// COCO appends a year to the name of a split, MVTec AD 2 has test_public, and CVAT has obj_Test_data.
+	trainSplit = regexp.MustCompile(`(?i)^(obj_)?train(ing)?` + splitSuffix)
+	testSplit  = regexp.MustCompile(`(?i)^(obj_)?(val|valid|validation|test|testing)` + splitSuffix)
 	// word matches the words of normal_test, good2, GoodParts and OKParts.
 	word = regexp.MustCompile(`\p{Lu}?\p{Ll}+|\p{Lu}+|\p{Lo}+`)
 	// wordStart finds where a capitalised word follows an abbreviation.
@@ -24,16 +26,21 @@ func isTestSplit(name string) bool { return testSplit.MatchString(name) }
 
 func isSplit(name string) bool { return isTrainSplit(name) || isTestSplit(name) }
 
-func isImagesFolder(name string) bool { return strings.EqualFold(name, "images") }
+func isImagesFolder(name string) bool {
+	return strings.EqualFold(name, "images") || strings.EqualFold(name, "JPEGImages")
+}
 
 // isStructural reports whether a folder's name only arranges a data set, and so says nothing about good or bad.
 func isStructural(name string) bool { return isSplit(name) || isImagesFolder(name) }
 
-func isGoodName(name string) bool { return models.IsGoodLabel(name) }
+// labelOf returns a folder's name as it is compared. A ZIP file counts as a folder.
+func labelOf(name string) string { return strings.TrimSuffix(strings.ToLower(name), ".zip") }
+
+func isGoodName(name string) bool { return models.IsGoodLabel(labelOf(name)) }
 
 // isBadName reports whether a name means bad without naming a class of defects.
 func isBadName(name string) bool {
-	return slices.Contains([]string{"defect", "defects", "defective", "bad", "ng", "nok"}, strings.ToLower(name))
+	return slices.Contains([]string{"defect", "defects", "defective", "bad", "ng", "nok"}, labelOf(name))
 }
 
 func wordsOf(name string) []string {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
@@ -30,10 +31,24 @@ type Source interface {
 	ReadFile(path string) ([]byte, error)
 	// Size returns the size of an upright image, in px.
 	Size(path string) (image.Point, error)
+	// Local returns the path under which other packages can open a file or a folder.
+	Local(path string) string
 }
 
 // Disk is the Source for this machine's files. It follows symbolic links.
-type Disk struct{}
+type Disk struct {
+	unpacked map[string]string // unpacked has the temporary folder of each ZIP file. See OpenArchives.
+}
+
+// Local implements Source.
+func (d Disk) Local(path string) string {
+	for archive, dir := range d.unpacked {
+		if isWithin(path, archive) {
+			return filepath.Join(dir, relative(archive, path))
+		}
+	}
+	return path
+}
 
 // Abs implements Source.
 func (Disk) Abs(path string) string {
@@ -45,7 +60,7 @@ func (Disk) Abs(path string) string {
 
 // Entries implements Source.
 func (d Disk) Entries(dir string) (e Entries) {
-	all, _ := os.ReadDir(dir)
+	all, _ := os.ReadDir(d.Local(dir))
 	for _, entry := range all {
 		isDir := entry.IsDir()
 		if entry.Type()&fs.ModeSymlink != 0 {
@@ -61,13 +76,14 @@ func (d Disk) Entries(dir string) (e Entries) {
 }
 
 // IsDir implements Source.
-func (Disk) IsDir(path string) (bool, error) {
-	info, err := os.Stat(path)
+func (d Disk) IsDir(path string) (bool, error) {
+	info, err := os.Stat(d.Local(path))
 	return err == nil && info.IsDir(), err
 }
 
 // List implements Source.
-func (Disk) List(dir string, recursive bool) (files.Listing, error) {
+func (d Disk) List(dir string, recursive bool) (files.Listing, error) {
+	dir = d.Local(dir)
 	l, err := files.List(dir, recursive)
 	if files.IsMaskFolder(dir) {
 		l.Masks = append(l.Masks, l.Images...)
@@ -77,10 +93,10 @@ func (Disk) List(dir string, recursive bool) (files.Listing, error) {
 }
 
 // ReadFile implements Source.
-func (Disk) ReadFile(path string) ([]byte, error) { return os.ReadFile(path) }
+func (d Disk) ReadFile(path string) ([]byte, error) { return os.ReadFile(d.Local(path)) }
 
 // Size implements Source.
-func (Disk) Size(path string) (image.Point, error) { return imagefile.Size(path) }
+func (d Disk) Size(path string) (image.Point, error) { return imagefile.Size(d.Local(path)) }
 
 // Memory is the Source for folders that a browser has described. The keys of its maps are clean absolute paths.
 type Memory struct {
@@ -103,6 +119,9 @@ func (m Memory) below(dir string) (names []string) {
 
 // Abs implements Source.
 func (Memory) Abs(path string) string { return filepath.Join("/", path) }
+
+// Local implements Source.
+func (Memory) Local(path string) string { return path }
 
 // Entries implements Source.
 func (m Memory) Entries(dir string) (e Entries) {
@@ -134,6 +153,7 @@ func (m Memory) List(dir string, recursive bool) (l files.Listing, _ error) {
 	for _, name := range m.below(dir) {
 		switch _, isImage := m.Images[filepath.Join(dir, name)]; {
 		case !recursive && strings.Contains(name, "/"):
+		case slices.ContainsFunc(strings.Split(name, "/"), inspection.IsSystemFile):
 		case isImage:
 			l.Images = append(l.Images, name)
 		case formats.HasImageExtension(name):

@@ -41,7 +41,20 @@ export const imageTypes = '.jpg,.jpeg,.jpe,.jfif,.png,.bmp,.dib,.tif,.tiff,.pgm,
 export const isImage = ({ name, type }: File) =>
   /^image\/(jpeg|png)$/.test(type) ||
   imageTypes.split(',').some((it) => name.toLowerCase().endsWith(it))
-export const isHidden = (file: File) => /(^|\/)\./.test(pathOf(file))
+
+/** What an operating system or a file server adds. inspection/system_files.go has the same list. */
+const systemFiles = [
+  ['__macosx', '.ds_store', '.appledouble', 'icon\r'],
+  ['thumbs.db', 'desktop.ini', '$recycle.bin', 'system volume information'],
+  ['@eadir', '#recycle', '#snapshot', '.@__thumb', '@recycle', '@recently-snapshot'],
+].flat()
+const isSystemFile = (file: File) =>
+  pathOf(file)
+    .split('/')
+    .some((name) => name.startsWith('._') || systemFiles.includes(name.toLowerCase()))
+export const isHidden = (file: File) => /(^|\/)\./.test(pathOf(file)) || isSystemFile(file)
+export const isInMaskFolder = (file: File) =>
+  /(^|\/)(ground_truth|gt|masks?|segmentation(class|object))\//i.test(pathOf(file))
 export const stemOf = (file: File) => pathOf(file).replace(/\.[^./]*$/, '')
 
 /**
@@ -51,8 +64,7 @@ export const stemOf = (file: File) => pathOf(file).replace(/\.[^./]*$/, '')
 export function selectImages(files: File[], limit = Infinity) {
   const stems = new Set(files.map(stemOf))
   const isMask = (file: File) =>
-    /(^|\/)(ground_truth|gt|masks?)\//i.test(pathOf(file)) ||
-    stems.has(/^(.+)_(mask|gt)$/i.exec(stemOf(file))?.[1] ?? '/')
+    isInMaskFolder(file) || stems.has(/^(.+)_(mask|gt)$/i.exec(stemOf(file))?.[1] ?? '/')
   const onlyMasks = files.every(isMask)
   const images: File[] = []
   const skipped: Skipped = {}
@@ -64,7 +76,7 @@ export function selectImages(files: File[], limit = Infinity) {
     return images.length < limit ? undefined : 'surplus'
   }
   for (const file of files) {
-    if (/^\.(_|DS_Store$)/.test(file.name)) continue // macOS keeps file attributes in these
+    if (isSystemFile(file)) continue
     const reason = reasonOf(file)
     if (reason) (skipped[reason] ??= []).push(pathOf(file))
     else images.push(file)

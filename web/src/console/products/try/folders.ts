@@ -1,7 +1,15 @@
 // Folders whose names and annotations say which images are good or bad. The node reads them with the code of "assay teach".
 import { longCall } from '../../../api/routes.ts'
 import type { Box, LabelledFile, LabelFoldersRequest } from '../../../wire.gen.ts'
-import { isHidden, isImage, pathOf, selectImages, stemOf, type Skipped } from './files.ts'
+import {
+  isHidden,
+  isImage,
+  isInMaskFolder,
+  pathOf,
+  selectImages,
+  stemOf,
+  type Skipped,
+} from './files.ts'
 import { decodeImage } from './formats.ts'
 import { texts } from './i18n/index.ts'
 
@@ -18,7 +26,8 @@ export interface LabelledImage {
 }
 
 /** The node reads these files. Of any other file it needs only the name. */
-const isAnnotation = ({ name }: File) => /\.(json|txt|ya?ml|names|labels)$/i.test(name)
+const isAnnotation = ({ name }: File) =>
+  /\.((nd)?jsonl?|xml|[ct]sv|txt|ya?ml|names|labels)$/i.test(name)
 
 /** A JSON request may have 4 MiB. */
 const maxRequestLength = 4_000_000
@@ -44,7 +53,7 @@ async function findMasks(images: File[]): Promise<Set<File>> {
   const masks = new Set<File>()
   for (const file of images) {
     const isNamedAsMask =
-      /(^|\/)(ground_truth|gt|masks?)\//i.test(pathOf(file)) ||
+      isInMaskFolder(file) ||
       stems.has(/^(.+)_(mask|gt|label)$/i.exec(stemOf(file))?.[1] ?? '/') ||
       (isPNG(file) && otherThanPNG.has(stemOf(file)))
     if (isNamedAsMask && !(await isPhotograph(file).catch(() => false))) masks.add(file)
@@ -57,6 +66,14 @@ async function pack(content: Blob): Promise<string> {
   const packed = new Response(content.stream().pipeThrough(new CompressionStream('gzip')))
   const bytes = new Uint8Array(await packed.arrayBuffer())
   return btoa(Array.from(bytes, (it) => String.fromCharCode(it)).join(''))
+}
+
+/** LabelMe embeds the whole image in its file. Text in another encoding than UTF-8 stays as it is. */
+async function withoutImageData(file: File): Promise<Blob> {
+  if (!/\.json$/i.test(file.name)) return file
+  const text = await file.text()
+  const isUTF8 = !text.includes('\uFFFD')
+  return isUTF8 ? new Blob([text.replace(/"imageData"\s*:\s*"[^"]*"/, '"imageData": null')]) : file
 }
 
 async function sizeOf(file: File) {
@@ -77,7 +94,7 @@ async function describe(files: File[]) {
       described.push({ path, ...(needsSizes && (await sizeOf(file))) })
     } else {
       const isRead = masks.has(file) || isAnnotation(file)
-      described.push({ path, gzip: await pack(isRead ? file : new Blob()) })
+      described.push({ path, gzip: await pack(isRead ? await withoutImageData(file) : new Blob()) })
     }
   }
   return described

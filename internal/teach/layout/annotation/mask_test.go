@@ -1,4 +1,4 @@
-package eval
+package annotation
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"image/jpeg"
 	"image/png"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -81,9 +80,7 @@ func TestReadMaskOfEveryForm(t *testing.T) {
 		if err := encode(&b, c.mask); err != nil {
 			t.Fatal(err)
 		}
-		file := filepath.Join(t.TempDir(), "mask")
-		write(t, file, b.Bytes())
-		got, err := ReadMask(file, 16, 8)
+		got, err := DecodeMask("mask", b.Bytes(), 16, 8)
 		if c.want == "" && (err != nil || !slices.Equal(got, want)) {
 			t.Errorf("%s: got %v, %v", c.name, got, err)
 		}

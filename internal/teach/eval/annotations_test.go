@@ -8,14 +8,22 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/layout"
 )
 
 const goodCOCO = `{"images":[{"id":7,"file_name":"x/a.png","width":3,"height":4,"reference":"t1","view":"top"}],
 "categories":[{"id":2,"name":"scratch"}],
 	"annotations":[{"image_id":7,"category_id":2,"bbox":[1,2,3,4],"iscrowd":1}]}`
 
+func parse(t *testing.T, coco string) (Set, error) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "annotations.json")
+	write(t, file, []byte(coco))
+	return readFile(file)
+}
+
 func TestParseCOCO(t *testing.T) {
-	set, err := ParseCOCO(strings.NewReader(goodCOCO))
+	set, err := parse(t, goodCOCO)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +48,7 @@ func TestParseCOCO(t *testing.T) {
 		{`{"images"`, `images`, "COCO"},
 		{`"iscrowd":1`, `"iscrowd":"some"`, "iscrowd"},
 	} {
-		_, err := ParseCOCO(strings.NewReader(strings.Replace(goodCOCO, c.old, c.new, 1)))
+		_, err := parse(t, strings.Replace(goodCOCO, c.old, c.new, 1))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want one that says %q", c.new, err, c.want)
 		}
@@ -49,7 +57,7 @@ func TestParseCOCO(t *testing.T) {
 
 // Labelling tools write several variants of COCO, which must all parse to the same ground truth.
 func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
-	want, err := ParseCOCO(strings.NewReader(goodCOCO))
+	want, err := parse(t, goodCOCO)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,17 +85,17 @@ func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 		"an outline alone":               {`"bbox":[1,2,3,4]`, `"bbox":[],"segmentation":[[1,2,4,2,4,6],[2,3,2,4]]`},
 		"no box named at all":            {`"bbox":[1,2,3,4]`, `"segmentation":[[1,2,4,2,4,6]]`},
 	} {
-		got, err := ParseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
+		got, err := parse(t, strings.NewReplacer(c...).Replace(goodCOCO))
 		if err != nil || !reflect.DeepEqual(got.Images, want.Images) || !slices.Equal(got.Truths, want.Truths) ||
 			!slices.Equal(got.Classes, want.Classes) || len(got.Notes) != 0 {
 			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
 		}
 	}
 	for name, c := range map[string][]string{
-		"a box without height": {`[1,2,3,4]`, `[1,2,3,0]`},
-		"run lengths alone":    {`"bbox":[1,2,3,4]`, `"segmentation":{"counts":[1,2],"size":[4,3]}`},
+		"a box without height": {`[1,2,3,4],"iscrowd":1`, `[1,2,3,0]`},
+		"run lengths alone":    {`"bbox":[1,2,3,4],"iscrowd":1`, `"segmentation":{"counts":[1,2],"size":[4,3]}`},
 	} {
-		got, err := ParseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
+		got, err := parse(t, strings.NewReplacer(c...).Replace(goodCOCO))
 		if err != nil || len(got.Truths) != 0 || len(got.Notes) != 1 ||
 			!strings.Contains(got.Notes[0], "annotations[0] (scratch in x/a.png)") {
 			t.Errorf("%s: got %+v, %v; want no truth, and a note that names it", name, got, err)
@@ -127,7 +135,7 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 		dir := folder(t, c.actual)
 		file := filepath.Join(dir, c.file)
 		write(t, file, []byte(strings.Replace(goodCOCO, "x/a.png", c.written, 1)))
-		set, err := ReadCOCO(file)
+		set, err := readFile(file)
 		if (err != nil) != (c.want == "") {
 			t.Errorf("%s: %v", c.name, err)
 		} else if err == nil && (set.Images[0].File != c.want || len(set.Notes) != c.notes) {
@@ -140,11 +148,30 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 		filepath.Join(dir, "set.json"),
 		[]byte(
 			`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],
-"categories":[{"id":1,"name":"x"}]}`,
+"categories":[{"id":1,"name":"x"}],"annotations":[]}`,
 		),
 	)
-	_, err := ReadCOCO(filepath.Join(dir, "set.json"))
+	_, err := readFile(filepath.Join(dir, "set.json"))
 	if err == nil || !strings.Contains(err.Error(), "would both be p0.jpg") {
 		t.Errorf("two images of one name: got %v", err)
+	}
+}
+
+func TestReadTakesTheExportsThatTeachingTakes(t *testing.T) {
+	dir := folder(t, "train/a.png", "valid/b.png", "valid/c.png")
+	const crack = "<object><name>crack</name><bndbox><xmax>4</xmax><ymax>6</ymax></bndbox></object>"
+	for name, objects := range map[string]string{"train/a": crack, "valid/b": crack, "valid/c": ""} {
+		text := "<annotation><filename>x.png</filename>" + objects + "</annotation>"
+		write(t, filepath.Join(dir, name+".xml"), []byte(text))
+	}
+	set, err := Read(layout.Disk{}, dir, "", "")
+	want := []Truth{{Class: "crack", Box: inspection.Box{X2: 4, Y2: 6}}}
+	if err != nil || set.Task != Detect || len(set.Images) != 2 || !slices.Equal(set.Truths, want) {
+		t.Errorf("got %+v, %v; want the two images of valid with one crack", set, err)
+	}
+	set, err = Read(layout.Disk{}, dir, Anomaly, "")
+	wantImages := []Image{{File: "valid/b.png", Class: "crack"}, {File: "valid/c.png", Class: set.Normal}}
+	if err != nil || !reflect.DeepEqual(set.Images, wantImages) || !slices.Equal(set.Classes, []string{"crack"}) {
+		t.Errorf("as anomalies: got %+v, %v", set, err)
 	}
 }
