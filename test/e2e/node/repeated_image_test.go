@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -155,6 +156,26 @@ func TestRepeatedImagePassesNoFurtherPart(t *testing.T) {
 	for _, s := range waiting {
 		s.burst(s.frames[1:]...)
 	}
+}
+
+// Both nodes have already seen other images of the camera when it freezes, so neither remembers the previous one.
+func TestCameraThatChangesItsNodeIsComparedWithTheRecord(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := joinCluster(newRepeatsNode(t), "a", db).Start().WaitReady()
+	b := joinCluster(newRepeatsNode(t), "b", db, a).Start().WaitReady()
+	at := func(n *testutil.Node) repeatSender {
+		return repeatSender{repeatCase: repeatCase{recipe: "silent"}, n: n, station: "aoi"}
+	}
+	for i, n := range []*testutil.Node{a, b} {
+		other := stillImage()
+		other.Data.Bytes()[0] = byte(i)
+		stream := at(n).newCamera()
+		n.Judge(stream, inspection.Frame{Image: other})
+		testutil.CloseCamera(t, stream)
+	}
+	at(a).burst(repeatFrame{serial: "A", passes: true})
+	at(b).burst(repeatFrame{serial: "B"}, repeatFrame{serial: "B"})
 }
 
 func TestLoopRepeatsAreRealResultsUnlessTheRecipeIsStrict(t *testing.T) {
