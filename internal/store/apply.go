@@ -195,6 +195,7 @@ func (t *Tx) insertResult(
 		{"duplicate", duplicate},
 		{"master", challengePart},
 		{"open", it.needsReview(e.Verdict) && !duplicate && !challengePart},
+		{"unjudged", it.isUnjudged(e.Verdict)},
 		{"image_saved", im.Saved},
 	}, t.frameColumns(f, im, im.Ref)))
 	if err != nil || !inserted {
@@ -426,6 +427,7 @@ func (t *Tx) updateEffective(r *resultRow) error {
 		{"revision", revision},
 		{"held", inspection.IsHeld(r.Dispositions)},
 		{"labelled", r.isLabelled()},
+		{"unjudged", isUnjudged(e.Verdict, r.Judgements...)},
 	}, Column{"n", r.n})
 	if err != nil {
 		return fmt.Errorf("write effective verdict: %w", err)
@@ -447,7 +449,7 @@ func (r *resultRow) isReviewed() bool {
 	})
 }
 
-// isLabelled computes the column "labelled", which marks the images that are deleted last. A frame is labelled if an
+// isLabelled computes the column "labelled", which marks the images that are deleted late. A frame is labelled if an
 // operator has made an individual disposition about it. A frame on hold also counts, because an operator still needs to
 // see its image.
 func (r *resultRow) isLabelled() bool {
