@@ -41,6 +41,16 @@ export function Deliveries({ identity }: ViewProps) {
   )
 }
 
+function ConsumerState({ delivery }: { delivery: Delivery }) {
+  const { awaitsTakeover, failingSince, refused, backlog } = delivery
+  const text = useTexts(texts).deliveries
+  const { time } = useFormats()
+  if (awaitsTakeover) return <Status tone="warning">{text.awaitsTakeover}</Status>
+  if (failingSince) return <Status tone="bad">{text.failingSince(time(failingSince))}</Status>
+  if (refused) return <Status tone="warning">{text.refuses}</Status>
+  return <Status tone="good">{backlog ? text.sending : text.upToDate}</Status>
+}
+
 function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): void }) {
   const { name, url, backlog, failingSince, lastError, refused, latestRefused } = props.delivery
   const text = useTexts(texts).deliveries
@@ -53,14 +63,8 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
     setResentFrom(request.from!)
     props.onResent()
   }
-  const progress = backlog ? text.sending : text.upToDate
-  const state = failingSince ? (
-    <Status tone="bad">{text.failingSince(time(failingSince))}</Status>
-  ) : (
-    <Status tone={refused ? 'warning' : 'good'}>{refused ? text.refuses : progress}</Status>
-  )
   return (
-    <Card title={name} actions={state}>
+    <Card title={name} actions={<ConsumerState delivery={props.delivery} />}>
       <div className="button-row">
         <dl className="grow">
           {[

@@ -175,6 +175,7 @@ export const en = {
     upToDate: 'Up to date',
     sending: 'Sending',
     refuses: 'Refuses some parts',
+    awaitsTakeover: 'Waits for the takeover',
     failingSince: (time: string) => `Failing since ${time}`,
     failingHint: 'Nothing is lost: the parts wait, and the node keeps trying. The last error:',
     backlog: 'Parts waiting',

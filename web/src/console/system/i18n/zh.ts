@@ -161,6 +161,7 @@ export const zh: typeof en = {
     upToDate: '已全部送达',
     sending: '正在发送',
     refuses: '部分工件被拒绝',
+    awaitsTakeover: '等待接管',
     failingSince: (time) => `自 ${time} 起失败`,
     failingHint: '数据不会丢失：工件在排队，节点会持续重试。最近的错误：',
     backlog: '待发送的工件',
