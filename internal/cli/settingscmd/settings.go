@@ -42,7 +42,7 @@ func Command(a *cli.App) *cobra.Command {
 			return a.PrintRevisions(active)
 		},
 	}
-	cmd.AddCommand(applyCommand(a), exportCommand(a), historyCommand(a), rollbackCommand(a))
+	cmd.AddCommand(applyCommand(a), exportCommand(a), historyCommand(a), rollbackCommand(a), setCommand(a))
 	return cmd
 }
 

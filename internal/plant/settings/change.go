@@ -94,22 +94,31 @@ func (s *Service) check(req inspection.SettingsRequest, text inspection.Settings
 	return c, nil
 }
 
-// shortened describes the retention periods that a change shortens, or returns "" if there are none.
-func shortened(was, is config.Retention) string {
-	var cuts []string
-	for _, p := range []struct {
-		key     string
-		was, is int
-	}{
+// periodChange is the old and the new value of one retention period, in days. 0 means no limit.
+type periodChange struct {
+	key     string
+	was, is int
+}
+
+func (p periodChange) shortens() bool { return p.is != 0 && (p.was == 0 || p.is < p.was) }
+
+func periodChanges(was, is config.Retention) []periodChange {
+	return []periodChange{
 		{"days", was.Days, is.Days},
 		{"pass_image_days", was.PassImageDays, is.PassImageDays},
 		{"image_days", was.ImageDays, is.ImageDays},
-	} {
+	}
+}
+
+// shortened describes the retention periods that a change shortens, or returns "" if there are none.
+func shortened(was, is config.Retention) string {
+	var cuts []string
+	for _, p := range periodChanges(was, is) {
 		switch {
-		case p.is == 0:
+		case !p.shortens():
 		case p.was == 0:
 			cuts = append(cuts, fmt.Sprintf("retention.%s goes from no limit to %d", p.key, p.is))
-		case p.is < p.was:
+		default:
 			cuts = append(cuts, fmt.Sprintf("retention.%s goes from %d to %d", p.key, p.was, p.is))
 		}
 	}

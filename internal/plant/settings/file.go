@@ -137,8 +137,14 @@ func (s *Service) submitFile(ctx context.Context) {
 	var notes []string
 	for _, section := range config.Sections() {
 		where := fmt.Sprintf("section %s in %s", section, f.name())
-		switch status, err := s.submitSection(ctx, section); {
-		case !f.cfg.Source.States(section):
+		status, err := s.submitSection(ctx, section)
+		unconfirmed, isUnconfirmed := errors.AsType[*unconfirmedRetention](err)
+		if isUnconfirmed {
+			warnings = append(warnings, unconfirmed.problem(where))
+			err = s.submitLongerPeriods(ctx, unconfirmed)
+		}
+		switch {
+		case !f.cfg.Source.States(section), isUnconfirmed && err == nil:
 		case err != nil:
 			f.settled = false
 			warnings = append(warnings, inspection.Problemf("SETTINGS_EDIT_WAITS",
@@ -166,7 +172,7 @@ func (s *Service) submitFile(ctx context.Context) {
 // that adding the section later is recognised as an edit.
 func (s *Service) submitSection(ctx context.Context, section string) (revisions.FileStatus, error) {
 	f := &s.file
-	c, err := s.change(f.cfg.Plant, section, f.author(), "edit of "+inspection.TruncateDetail(f.name()))
+	c, err := s.fileChange(f.cfg.Plant, section)
 	if err != nil {
 		return revisions.FileStatus{}, err
 	}
@@ -176,9 +182,16 @@ func (s *Service) submitSection(ctx context.Context, section string) (revisions.
 		}
 		// Validate against the kind of database that the node is running with (s.shared), even if the file has since
 		// been edited to name another.
-		_, _, err := Parse(c.Body, s.shared)
-		return err
+		if _, _, err := Parse(c.Body, s.shared); err != nil || section != config.SectionRetention {
+			return err
+		}
+		return s.checkRetention()
 	})
+}
+
+// fileChange is like change, with the node's configuration as the author.
+func (s *Service) fileChange(plant config.Plant, section string) (inspection.ConfigChange, error) {
+	return s.change(plant, section, s.file.author(), "edit of "+inspection.TruncateDetail(s.file.name()))
 }
 
 // explain tells the user why a section of the node's configuration file is not in effect, and what to do. It is like

@@ -54,8 +54,8 @@ func Open(ctx context.Context, plant *revisions.Log, cfg config.Config, log *slo
 	if err := s.seed(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("store the plant's first settings: %w", err)
 	}
-	s.submitFile(ctx)
 	s.read()
+	s.submitFile(ctx)
 	return s, nil
 }
 

@@ -115,8 +115,8 @@ func TestLaterNodeSubmitsNothing(t *testing.T) {
 
 	later.edit(string(later.Active()[5].Body))
 	later.expect(0, 1, "")
-	later.edit("retention: {days: 2}")
-	first.expect(2, 2, "")
+	later.edit("retention: {image_days: 100}")
+	first.expect(0, 2, "")
 }
 
 func TestOneOfTwoFirstNodesSuppliesAllSections(t *testing.T) {
@@ -137,7 +137,8 @@ func TestEditsOfTheFile(t *testing.T) {
 	a := startNode(t, db, "")
 	b := startNode(t, db, "")
 	b.edit("retention: {days: 30}")
-	a.expect(30, 2, "")
+	must(t, a.apply("retention: {days: 30}", 1, true))
+	b.expect(30, 2, "")
 	a.edit("retention: {days: 5}")
 	// The edit is refused, because node a's file was not based on the current revision, 2.
 	a.expect(30, 2, "is refused")
@@ -170,6 +171,40 @@ func TestEditsOfTheFile(t *testing.T) {
 	b.write("retention: {days: 10}")
 	b.start(b.openLog())
 	b.expect(90, 5, "is refused")
+}
+
+func TestAShorterRetentionInTheFileWaitsForACommand(t *testing.T) {
+	db := openDatabase(t)
+	n := startNode(t, db, "retention: {days: 400, image_days: 365}")
+	peer := startNode(t, db, "")
+	wantPeriods := func(want config.Retention) {
+		t.Helper()
+		peer.tick()
+		if got := peer.Current().Retention; got != want {
+			t.Fatalf("got the periods %+v, want %+v", got, want)
+		}
+	}
+
+	n.edit("retention: {days: 40, image_days: 365}")
+	n.expect(400, 1, "'assay settings set retention.days=40 --delete-history")
+	n.start(n.openLog())
+	n.expect(400, 1, "retention.days goes from 400 to 40")
+	n.edit("retention: {days: 400, image_days: 365}")
+	n.expect(400, 1, "")
+
+	// A key that is left out returns to its default, which is shorter. The longer period of the same edit takes effect.
+	n.write("retention: {days: 500}")
+	n.start(n.openLog())
+	n.expect(500, 2, "set retention.image_days=90 --delete-history")
+	wantPeriods(config.Retention{Days: 500, PassImageDays: 7, ImageDays: 365})
+
+	must(t, peer.apply("retention: {days: 500}", 2, true))
+	n.expect(500, 3, "")
+	wantPeriods(config.Retention{Days: 500, PassImageDays: 7, ImageDays: 90})
+	n.edit("retention: {days: 0}")
+	n.expect(0, 4, "")
+	n.edit("retention: {days: 9999}")
+	n.expect(0, 4, "from no limit to 9999")
 }
 
 func TestApplyAndRollback(t *testing.T) {

@@ -31,6 +31,31 @@ func replaceInFile(t *testing.T, path, old, with string) {
 	testutil.WriteFile(t, path, strings.Replace(text, old, with, 1))
 }
 
+func TestTheNamedCommandConfirmsAShorterRetention(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewChildNode(t).UseTinyModel(testutil.Boards).Start()
+	n.Config.Retention.ImageDays = 9
+	n.Restart().WaitReady()
+	const command = `assay settings set retention.image_days=9 --delete-history --reason "shorter retention"`
+	testutil.WantText(t, strings.Join(n.Status().GetWarnings(), "\n"), command)
+	testutil.WantText(t, settingsCommand(n, 0, "export", "retention"), " image_days: 90\n")
+
+	set := func(status int, args ...string) string {
+		return settingsCommand(n, status, append([]string{"set", "--reason", "shorter retention"}, args...)...)
+	}
+	testutil.WantText(t, set(1, "retention.image_days=9"), "from 90 to 9", "--delete-history")
+	testutil.WantText(t, set(1, "retention.image_day=9"), "image_days")
+	testutil.WantText(t, set(2, "retention.image_days"), "SECTION.KEY=VALUE")
+	testutil.WantText(t, set(2, "retention.image_days=9", "parts.max_runs=3"), "one section at a time")
+	testutil.WantText(t, set(0, "retention.image_days=9", "--delete-history"), "revision 2 is active")
+	testutil.WaitFor(t, "the warning to end", func() bool {
+		return !testutil.AnyContains(n.Status().GetWarnings(), "retention")
+	})
+	set(0, "retention.pass_image_days=8")
+	testutil.WantText(t, settingsCommand(n, 0, "export", "retention"), " image_days: 9\n", " pass_image_days: 8\n")
+	testutil.WantText(t, set(0, "stats.shifts=['06:00', '18:00']"), "revision 2 is active")
+}
+
 func TestSettingsAreKeptInFiles(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewChildNode(t).UseTinyModel(testutil.Boards).Start()
