@@ -15,10 +15,13 @@ type ContainmentScope struct {
 	Station string   `json:"station,omitempty"`
 	Lot     string   `json:"lot,omitempty"` // matches the lot of the frame or of its part
 	Recipes []string `json:"recipes,omitempty"`
+	// Expiry limits the search to the frames that a check has passed against this date, as Frame.Expiry states it.
+	Expiry string `json:"expiry,omitempty"`
 	// Lines limits the search to the production lines that its author is allowed to see.
 	Lines []string `json:"lines,omitempty"`
 	// From and To select the time range [From, To). A frame matches if it was received in that range, or if its part's
-	// first image was taken in that range. To is capped at the time of the containment's dry run.
+	// first image was taken in that range. To is capped at the time of the containment's dry run, unless Expiry
+	// is set.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 }

@@ -6,6 +6,14 @@ import "time"
 type DateChecker interface {
 	// DayBegins returns how long after midnight the expected date changes. A negative duration is before midnight.
 	DayBegins() time.Duration
+	// VerifiesExpiry reports whether an expected date counts from the expiry in the job order.
+	VerifiesExpiry() bool
+}
+
+// VerifiesExpiry reports whether the tool compares a date on the part with the expiry in the job order.
+func (t Tool) VerifiesExpiry() bool {
+	dated, ok := t.Checker.(DateChecker)
+	return ok && dated.VerifiesExpiry()
 }
 
 // SinceDateChange returns how long before the given local time a date last changed, either in the calendar or for one

@@ -75,6 +75,8 @@ type EarlierExpiry struct {
 	Order JobOrder
 	// PassedParts counts the parts that have passed while the date was demanded. It is nil if they were not counted.
 	PassedParts *int
+	// Containment is the ID of the containment that holds those parts. It is empty if no check verifies the expiry.
+	Containment string
 }
 
 // Corrects returns the other expiry dates that earlier orders have stated for o's lot, the latest first. `orders` lists

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/release"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/rollback"
 	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/production"
@@ -87,6 +88,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels{n.models.Repository()}),
 	)
 	n.catalog.SetRejectNotes(learner.RejectNotes)
+	n.jobs.containments = containment.New(n.store, replays, n.plant, n.log)
 
 	n.features = []api.Feature{
 		sets.Feature(n.log),
@@ -97,7 +99,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		draftservice.Feature(n.store, n.catalog),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.takeover.Delay(n.outbox.Feature()),
-		containment.New(n.store, replays, n.log).Feature(),
+		n.jobs.containments.Feature(),
+		n.rollbackWatcher(sets, replays).Feature(),
 		n.calibrations.Feature(n.store, testset.ReaderOf(images)),
 		n.bindings.Feature(trials.Rejudge, n.camerasRunning),
 		study.Feature(n.store, sets, images),
@@ -111,6 +114,17 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.activityFeature(),
 	}
 	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})
+}
+
+func (n *Node) rollbackWatcher(sets *testset.Service, replays *replay.Service) rollback.Watcher {
+	return rollback.Watcher{
+		Rollbacks: n.catalog.Rollbacks,
+		Changed:   n.plant.Changed,
+		TestSets:  sets,
+		Replays:   replays,
+		Store:     n.store,
+		Log:       n.log,
+	}
 }
 
 func (n *Node) newAddons() *addon.Service {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -16,6 +17,8 @@ import (
 // all stations, because a camera may fail over to any node.
 type jobOrders struct {
 	store *store.Store
+	// containments holds the parts of a corrected expiry. It is set by openFeatures, before the node takes any order.
+	containments *containment.Service
 
 	mu      sync.RWMutex
 	history map[station][]inspection.JobOrder // history contains each station's orders, newest first.
@@ -116,6 +119,9 @@ func (j *jobOrders) poll(ctx context.Context) {
 
 // SetOrder implements server.JobOrders.
 func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+	if err := j.containments.AdmitExpiry(ctx, o); err != nil {
+		return o, err
+	}
 	o, err := j.store.AddJobOrder(ctx, o)
 	if err != nil {
 		return o, err
@@ -140,5 +146,5 @@ func (j *jobOrders) ReportEarlierExpiries(
 	ctx context.Context,
 	o inspection.JobOrder,
 ) ([]inspection.EarlierExpiry, error) {
-	return j.store.ReportEarlierExpiries(ctx, o)
+	return j.store.ReportEarlierExpiries(ctx, o, j.containments.HoldExpiry)
 }

@@ -70,7 +70,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		collection.Feature(collection.Deps{Catalog: noVersions{}, Sets: sets}),
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
-		containment.New(st, replays, log).Feature(),
+		containment.New(st, replays, nil, log).Feature(),
 		calibration.NewRevisions(plant).Feature(st, testset.ReaderOf(fakeImages{})),
 		bindings.Feature(nil, func(string) []inspection.CameraConn { return nil }),
 		study.Feature(st, sets, fakeImages{}),

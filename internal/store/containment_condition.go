@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
@@ -168,13 +169,20 @@ func takenByWallClock(d Dialect) string {
 // unlistedInScope returns an SQL filter for results that are in c.Scope but not yet listed in containment_items. The
 // query must alias the results table as r.
 func unlistedInScope(d Dialect, c ContainmentSearch) *filterSQL {
+	sel := inScope(d, c.Scope)
+	sel.addTerm("(SELECT count(*) FROM containment_items i WHERE i.containment = %s AND i.result = r.n) = 0", c.ID)
+	return sel
+}
+
+// inScope returns an SQL filter for the results in a scope. The query must alias the results table as r.
+func inScope(d Dialect, scope inspection.ContainmentScope) *filterSQL {
 	const ofPart = "(SELECT count(*) FROM parts p WHERE p.n = r.part AND %s) > 0"
-	scope := c.Scope
 	sel := filterSQL{terms: []string{"r.simulated = 0", "r.master = 0", "r.stub = 0", "r.duplicate = 0", "r.part <> 0"}}
 	sel.restrictToLines("r.line", scope.Lines)
 	sel.restrictToLines("r.line", filterValues(scope.Line))
 	sel.restrictToLines("r.station", filterValues(scope.Station))
 	sel.restrictToLines("r.recipe", scope.Recipes)
+	sel.restrictToLines("r.expiry", filterValues(scope.Expiry))
 	if scope.Lot != "" {
 		sel.addTerm("(r.lot = %[1]s OR r.lot = '' AND "+fmt.Sprintf(ofPart, "p.lot = %[1]s")+")", scope.Lot)
 	}
@@ -183,8 +191,39 @@ func unlistedInScope(d Dialect, c ContainmentSearch) *filterSQL {
 	until := sel.addArg(scope.To.UnixMicro())
 	spooled := fmt.Sprintf(ofPart, taken+" >= "+from+" AND "+taken+" < "+until)
 	sel.terms = append(sel.terms, "r.received >= "+from, "(r.received < "+until+" OR "+spooled+")")
-	sel.addTerm("(SELECT count(*) FROM containment_items i WHERE i.containment = %s AND i.result = r.n) = 0", c.ID)
 	return &sel
+}
+
+// HasFrame reports whether the containment's scope has a frame whose row number is greater than `after`.
+func (c ContainmentSearch) HasFrame(ctx context.Context, q Querier, after uint64) (bool, error) {
+	d := q.Dialect()
+	sel := inScope(d, c.Scope)
+	text := "SELECT 1 FROM " + d.Unindexed("results r") + " WHERE r.n > " + sel.addArg(int64(after)) +
+		" AND " + rowByRow(sel.terms...) + " ORDER BY r.n LIMIT 1"
+	found, err := SelectValues[int](text, sel.args...).Cancellable(d).First(ctx, q)
+	return found == 1, err
+}
+
+// CountNewParts counts the parts whose first frame in the containment's scope has a row number in (after, to]. The
+// counts of adjacent ranges therefore add up, even if a part has frames in both.
+func (c ContainmentSearch) CountNewParts(ctx context.Context, q Querier, after, to uint64) (int, error) {
+	partsIn := func(first, last int64) ([]int64, error) {
+		d := q.Dialect()
+		sel := inScope(d, c.Scope)
+		text := "SELECT DISTINCT r.part FROM " + d.Unindexed("results r") + " WHERE r.n BETWEEN " + sel.addArg(first) +
+			" AND " + sel.addArg(last) + " AND " + rowByRow(sel.terms...) + " ORDER BY 1"
+		return SelectValues[int64](text, sel.args...).All(ctx, q)
+	}
+	parts, err := partsIn(int64(after)+1, int64(to))
+	// A part's number is no greater than those of its frames, so it says how far back its earlier frames can be.
+	if err != nil || len(parts) == 0 || parts[0] > int64(after) {
+		return len(parts), err
+	}
+	counted, err := partsIn(parts[0], int64(after))
+	return len(slices.DeleteFunc(parts, func(part int64) bool {
+		_, isCounted := slices.BinarySearch(counted, part)
+		return isCounted
+	})), err
 }
 
 // Unlisted returns up to limit frames that are in the containment's scope but not yet in the containment_items table.

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -10,12 +11,13 @@ import (
 )
 
 func correctedExpiryIsReported(t *testing.T, a, b *store.Store) {
+	holdNothing := func(context.Context, inspection.JobOrder, inspection.JobOrder) (string, error) { return "", nil }
 	order := func(product, expiry, want string, wantAlarms int64) {
 		t.Helper()
 		o := inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot-1", Product: product, Expiry: expiry}
 		o, err := b.AddJobOrder(t.Context(), o)
 		noError(t, err)
-		earlier, err := b.ReportEarlierExpiries(t.Context(), o)
+		earlier, err := b.ReportEarlierExpiries(t.Context(), o, holdNothing)
 		noError(t, err)
 		got := ""
 		for _, e := range earlier {

@@ -23,6 +23,9 @@ var _ inspection.DateChecker = (*Spec)(nil)
 // DayBegins implements inspection.DateChecker.
 func (s *Spec) DayBegins() time.Duration { return s.dates.DayBegins }
 
+// VerifiesExpiry implements inspection.DateChecker.
+func (s *Spec) VerifiesExpiry() bool { return s.dates.CountFromOrder() }
+
 func (s *Spec) hasGroup(name string) bool {
 	return s.Pattern != nil && s.Pattern.SubexpIndex(name) >= 0
 }

@@ -29,6 +29,9 @@ var _ inspection.DateChecker = checker{}
 // DayBegins implements inspection.DateChecker.
 func (t template) DayBegins() time.Duration { return t.dates.DayBegins }
 
+// VerifiesExpiry implements inspection.DateChecker.
+func (t template) VerifiesExpiry() bool { return t.dates.CountFromOrder() }
+
 // fixedText returns the characters that every part shows, with an arbitrary day in place of each date.
 func (t template) fixedText() string {
 	return field.ReplaceAllString(

@@ -56,10 +56,14 @@ func list(ctx context.Context, a *cli.App, service client) error {
 		fmt.Fprintln(a.Out, "There is no containment. 'assay replay DRAFT --contain' begins one with a dry run.")
 		return nil
 	}
-	return a.PrintTable("ID\tSTATE\tAFFECTED\tUNJUDGED\tPENDING\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
+	return a.PrintTable("ID\tSTATE\tEXAMINED\tAFFECTED\tUNJUDGED\tPENDING\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
 		for _, c := range all {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n", c.GetId(), stateOf(c), c.GetAffected().GetParts(),
-				c.GetUnjudged().GetParts(), c.GetPending().GetParts(),
+			examined := "-"
+			if c.ExaminedParts != nil {
+				examined = fmt.Sprint(c.GetExaminedParts())
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n", c.GetId(), stateOf(c), examined,
+				c.GetAffected().GetParts(), c.GetUnjudged().GetParts(), c.GetPending().GetParts(),
 				c.GetAffected().GetHeldFrames()+c.GetUnjudged().GetHeldFrames(), cli.Sanitize(c.GetCreated().GetBy()),
 				describeScope(c.GetScope()))
 		}
@@ -73,7 +77,11 @@ func describeScope(s *assayv1.ContainmentScope) string {
 	}
 	var terms []string
 	for _, term := range [...][2]string{
-		{"recipe", strings.Join(s.GetRecipes(), " and ")}, {"line", line}, {"station", s.GetStation()}, {"lot", s.GetLot()},
+		{"recipe", strings.Join(s.GetRecipes(), " and ")},
+		{"line", line},
+		{"station", s.GetStation()},
+		{"lot", s.GetLot()},
+		{"expiry", s.GetExpiry()},
 	} {
 		if term[1] != "" {
 			terms = append(terms, term[0]+" "+term[1])
@@ -102,7 +110,16 @@ func show(ctx context.Context, a *cli.App, service client, c *assayv1.Containmen
 	if c.GetState() == assayv1.ContainmentState_CONTAINMENT_STATE_FAILED {
 		return nil
 	}
+	if c.ExaminedParts != nil {
+		fmt.Fprintf(a.Out, "\nExamined: %s\n", plural(c.GetExaminedParts(), "part"))
+		if c.GetExaminedParts() == 0 {
+			fmt.Fprintln(a.Out, "The record has no part in this scope, so an empty list clears nothing.")
+		}
+	}
 	unjudged := "To hold without looking"
+	if c.GetScope().GetExpiry() != "" {
+		unjudged = "Passed with the earlier expiry"
+	}
 	if len(c.GetReplayIds()) > 0 {
 		unjudged = "Not judged again"
 		printCount(a, c, "Affected", c.GetAffected())

@@ -96,6 +96,10 @@ func showOrSetJob(ctx context.Context, a *cli.App, next *assayv1.SetJobRequest, 
 		}
 		fmt.Fprintf(a.Out, "This corrects the lot's earlier expiry %s. Parts that have passed with that date: %s.\n",
 			cli.Sanitize(e.GetExpiry()), passed)
+		if id := cli.Sanitize(e.GetContainment()); id != "" && passed != "0" {
+			fmt.Fprintf(a.Out, "Containment %s holds them, unless it was undone. To withdraw the holds:\n"+
+				"  assay containments undo %[1]s --reason TEXT\n", id)
+		}
 	}
 	return nil
 }

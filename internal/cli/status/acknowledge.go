@@ -25,7 +25,7 @@ func acknowledgeCommand(a *cli.App) *cobra.Command {
 		Aliases: []string{"acknowledge"},
 		Short:   "Record that you have seen active alarms",
 		Long: "Record that you have seen active alarms. They stay active until their cause is gone, except that\n" +
-			"acknowledging ends the alarm expiry_corrected.\n" +
+			"acknowledging ends the alarms expiry_corrected and rollback_passes_defects.\n" +
 			"An ID is the beginning of an alarm's id, as 'assay alarms' shows it.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay alarms ack 0c9a1c52\n" +
 			"  assay alarms ack --all --line line-1",

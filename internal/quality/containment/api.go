@@ -153,6 +153,10 @@ func (s handlers) ListContainmentItems(
 }
 
 func fromContainment(c Containment) *assayv1.Containment {
+	var examined *int32
+	if c.Examined != nil {
+		examined = new(proto.FromInt(*c.Examined))
+	}
 	return &assayv1.Containment{
 		Id: c.ID,
 		Scope: &assayv1.ContainmentScope{
@@ -163,6 +167,7 @@ func fromContainment(c Containment) *assayv1.Containment {
 			From:    proto.FromTime(c.Scope.From),
 			To:      proto.FromTime(c.Scope.To),
 			Lines:   c.Scope.Lines,
+			Expiry:  c.Scope.Expiry,
 		},
 		ReplayIds:     c.Replays,
 		State:         proto.EnumByName[assayv1.ContainmentState](c.State),
@@ -175,6 +180,7 @@ func fromContainment(c Containment) *assayv1.Containment {
 		Unjudged:      fromContainmentCount(c.Unjudged),
 		Pending:       fromContainmentCount(c.Pending),
 		AwayNodes:     c.Away,
+		ExaminedParts: examined,
 	}
 }
 

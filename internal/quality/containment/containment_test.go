@@ -42,6 +42,10 @@ var suite = map[string]func(*testing.T, *plant){
 	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,
 	"NoHoldThatNobodyCouldEnd":               noHoldThatNobodyCouldEnd,
 	"DryRunsThatCannotBeApplied":             dryRunsThatCannotBeApplied,
+	"CountsEachExaminedPartOnce":             countsEachExaminedPartOnce,
+	"NamesThatMatchNothingAreRefused":        namesThatMatchNothingAreRefused,
+	"ACorrectedExpiryHoldsWhatPassedWithIt":  aCorrectedExpiryHoldsWhatPassedWithIt,
+	"AnExpiryIsHeldUntilAnOrderReturnsToIt":  anExpiryIsHeldUntilAnOrderReturnsToIt,
 }
 
 func onDefect(kind inspection.DispositionKind, judgement, id int) inspection.Disposition {

@@ -35,13 +35,14 @@ type plant struct {
 	replays int
 	broken  bool // broken makes each attempt by FollowUp to judge stored images again end in failure.
 	images  []replay.ReplayImage
+	recipes []inspection.ConfigRevision // the revisions of the recipe "board"
 }
 
 func newPlant(t testing.TB, own, peer *store.Store) *plant {
 	log := slog.New(slog.DiscardHandler)
 	p := &plant{t: t, start: time.Now().Add(-time.Hour)}
-	p.Service = New(own, p, log)
-	p.peer = New(peer, p, log)
+	p.Service = New(own, p, p, log)
+	p.peer = New(peer, p, p, log)
 	return p
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -32,16 +33,18 @@ type Replays interface {
 type Service struct {
 	store     SQLStore
 	replays   Replays
+	revisions Revisions
 	awayNodes func(context.Context) (map[string]time.Time, error)
 	log       *slog.Logger
 	wake      chan struct{}
 }
 
 // New returns a Service that keeps its state in s.
-func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
+func New(s *store.Store, replays Replays, revisions Revisions, log *slog.Logger) *Service {
 	return &Service{
 		store:     NewSQLStore(s),
 		replays:   replays,
+		revisions: revisions,
 		awayNodes: s.AwayNodes,
 		log:       log,
 		wake:      make(chan struct{}, 1),
@@ -50,7 +53,7 @@ func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
 
 // PlanHold prepares to put all frames in scope on hold, without inspecting their images again. The returned containment
 // is a dry run until Apply is called. If scope.To is zero or in the future, the current time is used. Errors wrap
-// ErrInvalid.
+// ErrInvalid, or ErrRefused if the scope's names match no part.
 func (s *Service) PlanHold(
 	ctx context.Context,
 	scope inspection.ContainmentScope,
@@ -60,7 +63,7 @@ func (s *Service) PlanHold(
 	if now := s.store.WallClock().UTC(); scope.To.IsZero() || scope.To.After(now) {
 		scope.To = now
 	}
-	return s.create(ctx, Containment{Scope: scope, HoldsUnjudged: true}, by)
+	return s.create(ctx, Containment{Scope: scope, HoldsUnjudged: true}, access.Caller(ctx).Lines, by)
 }
 
 // Plan creates a containment for the parts in which the given replays find new defects. No part is put on hold until
@@ -70,7 +73,7 @@ func (s *Service) PlanHold(
 // running. `lines` lists the production lines that the caller may access; empty means all.
 //
 // Plan returns ErrNotFound for an unknown replay, ErrInvalid for a replay with an unsuitable source or filter, and
-// ErrRefused for a replay that is too old.
+// ErrRefused for a replay that is too old, or whose lot, line or station matches no part.
 func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) (Containment, error) {
 	c := Containment{Replays: replays}
 	for i, id := range replays {
@@ -98,7 +101,7 @@ func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) 
 		}
 		c.Scope.Recipes = append(c.Scope.Recipes, r.Recipe())
 	}
-	return s.create(ctx, c, by)
+	return s.create(ctx, c, lines, by)
 }
 
 // scopeOf returns a scope that selects the same frames as the filter of replay r. It does not set the scope's Recipes.
@@ -131,8 +134,11 @@ func scopeOf(r replay.Replay, lines []string) (scope inspection.ContainmentScope
 	return scope, err
 }
 
-func (s *Service) create(ctx context.Context, c Containment, by string) (Containment, error) {
+func (s *Service) create(ctx context.Context, c Containment, lines []string, by string) (Containment, error) {
 	if err := c.Scope.Validate(); err != nil {
+		return c, err
+	}
+	if err := s.checkMatches(ctx, c, lines); err != nil {
 		return c, err
 	}
 	var id [4]byte

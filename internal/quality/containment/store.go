@@ -42,6 +42,7 @@ func (c *containmentRow) columns() []store.Column {
 		{"applied", store.JSONColumn{&c.Applied}},
 		{"undone", store.JSONColumn{&c.Undone}},
 		{"cursor", &c.cursor},
+		{"examined", &c.Examined},
 	}
 }
 
@@ -121,10 +122,16 @@ func (c *containmentRow) complete(ctx context.Context, q store.Querier) error {
 	return err
 }
 
-// CreateContainment stores a new containment in the state Planning. It uses only the fields ID, Scope, Replays,
-// HoldsUnjudged and Created.
+// CreateContainment stores a new containment. It uses only the fields ID, Scope, Replays, HoldsUnjudged, Created and
+// Applied. The containment begins as a dry run, unless Applied is set. It is then in force at once, and nothing is
+// stored if its ID already exists.
 func (s SQLStore) CreateContainment(ctx context.Context, c Containment) error {
+	isApplied := c.Applied.By != ""
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		if known, err := selectContainments("id = $1", c.ID).First(t.Context(), t); err != nil ||
+			isApplied && known.ID != "" {
+			return err
+		}
 		last, err := store.SelectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").One(t.Context(), t)
 		if err != nil {
 			return err
@@ -139,14 +146,38 @@ func (s SQLStore) CreateContainment(ctx context.Context, c Containment) error {
 			{"state", Planning},
 			{"holds_unjudged", c.HoldsUnjudged},
 			{"created", containmentJSON(c.Created)},
+			{"examined", 0},
 		})
 		if err != nil {
 			return err
 		}
-		return auditContainment(t, "containment.plan", c, c.Created)
+		if !isApplied {
+			return auditContainment(t, "containment.plan", c, c.Created)
+		}
+		t.ContainmentChanged()
+		applied := []store.Column{{"state", Applied}, {"applied", containmentJSON(c.Applied)}}
+		if err := t.Update("containments", applied, store.Column{"id", c.ID}); err != nil {
+			return err
+		}
+		return auditContainment(t, "containment.apply", c, c.Applied)
 	})
 	if err != nil {
 		return fmt.Errorf("store: create containment: %w", err)
+	}
+	if isApplied {
+		s.DB().FollowOwnChange(ctx)
+	}
+	return nil
+}
+
+// setScope stores c.Scope, which may differ from the stored scope only by its end.
+func (s SQLStore) setScope(ctx context.Context, c Containment) error {
+	set := []store.Column{{"scope", containmentJSON(c.Scope)}, {"range_to", c.Scope.To.UnixMicro()}}
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		return t.Update("containments", set, store.Column{"id", c.ID})
+	})
+	if err != nil {
+		return fmt.Errorf("store: end the time range of containment %s: %w", c.ID, err)
 	}
 	return nil
 }
@@ -154,6 +185,8 @@ func (s SQLStore) CreateContainment(ctx context.Context, c Containment) error {
 func auditContainment(t *store.Tx, action string, c Containment, step Step) error {
 	detail := fmt.Sprintf("%d affected parts", c.Affected.Parts)
 	switch {
+	case c.State == "" && c.Scope.Expiry != "":
+		detail = "the parts that have passed with the expiry " + c.Scope.Expiry
 	case c.State == "":
 		detail = strings.Join(append([]string{"a dry run"}, c.Replays...), ", replay ")
 	case len(c.Replays) == 0:

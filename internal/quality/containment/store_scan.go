@@ -29,6 +29,7 @@ type ScopePage struct {
 	containment string
 	from, to    uint64 // the range of revisions that the page covers
 	parts       map[inspection.ResultID]int64
+	examined    int // the number of parts whose first frame in the scope lies in that range
 }
 
 // Listing describes how and why a frame is added to a containment's list.
@@ -76,6 +77,9 @@ func (s SQLStore) NextInScope(ctx context.Context, id string) (page ScopePage, e
 			page.to = page.Results[scopePage-1].Revision
 		}
 		page.More = page.to < last
+		if err == nil {
+			page.examined, err = c.search().CountNewParts(ctx, q, after, page.to)
+		}
 		return err
 	})
 	if err != nil {
@@ -137,6 +141,9 @@ func (s SQLStore) ListInScope(ctx context.Context, page ScopePage, listed []List
 			}
 		}
 		set := []store.Column{{"cursor", int64(page.to)}}
+		if c.Examined != nil {
+			set = append(set, store.Column{"examined", *c.Examined + page.examined})
+		}
 		if page.Planning && !page.More {
 			set = append(set, store.Column{"state", Planned})
 		}

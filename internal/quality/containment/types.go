@@ -46,6 +46,9 @@ type Containment struct {
 
 	Created, Applied, Undone Step
 
+	// Examined counts the parts in Scope that the search has found, whether or not they are listed. It is nil for a
+	// containment from before Assay 0.7.0.
+	Examined                    *int
 	Affected, Unjudged, Pending Count
 	// Away lists the nodes that cannot reach the shared database. The containment may be missing frames from these
 	// nodes.

@@ -81,6 +81,10 @@ func (s *Service) search(ctx context.Context, c Containment) (more bool, err err
 	if err != nil {
 		return false, err
 	}
+	if c.Scope.Expiry != "" {
+		err := s.store.ListInScope(ctx, page, s.listByExpiry(page.Results))
+		return page.More && err == nil, err
+	}
 	outcomes, err := s.outcomes(ctx, c.Replays, page.Results)
 	if err != nil {
 		return false, err

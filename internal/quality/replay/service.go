@@ -168,10 +168,28 @@ func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]Reque
 // filter, it leaves the search for matching frames to the background. The error wraps inspection.ErrInvalid, or
 // ErrNotFound for an unknown test set.
 func (s *Service) Start(ctx context.Context, req Request) (Replay, error) {
+	return s.start(ctx, NewID(), req)
+}
+
+// StartOnce is like Start, but gives the replay an ID. It does nothing if that replay exists, so several nodes may call
+// it for the same work.
+func (s *Service) StartOnce(ctx context.Context, id string, req Request) error {
+	if _, err := s.Get(ctx, id); !errors.Is(err, inspection.ErrNotFound) {
+		return err
+	}
+	_, err := s.start(ctx, id, req)
+	if _, unknown := s.Get(ctx, id); unknown == nil { // Another node may have been quicker.
+		return nil
+	}
+	return err
+}
+
+func (s *Service) start(ctx context.Context, id string, req Request) (Replay, error) {
 	r, items, err := s.newReplay(ctx, req)
 	if err != nil {
 		return r, err
 	}
+	r.ID = id
 	s.starting.Store(r.ID, true)
 	defer s.changed.Notify()
 	defer s.starting.Delete(r.ID)
@@ -228,7 +246,6 @@ func (s *Service) newReplay(
 	req Request,
 ) (r Replay, items []inspection.TestItem, _ error) {
 	r = Replay{
-		ID:      NewID(),
 		Request: req,
 		State:   Running,
 		Started: s.deps.Store.WallClock(),

@@ -33,6 +33,7 @@ const (
 	ForLearning    Purpose = "learning"
 	ForContainment Purpose = "containment"
 	ForCollection  Purpose = "collection"
+	ForRollback    Purpose = "rollback"
 )
 
 // Request describes a replay of one recipe. Exactly one of TestSet, Filter and Items selects the images.

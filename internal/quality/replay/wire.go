@@ -12,9 +12,9 @@ func toReplayFilter(f *assayv1.ReplayFilter) *inspection.Query {
 		return nil
 	}
 	return &inspection.Query{
-		Line:    f.GetLine(),
-		Station: f.GetStation(),
-		Lot:     f.GetLot(),
+		Line:    inspection.CleanName(f.GetLine()),
+		Station: inspection.CleanName(f.GetStation()),
+		Lot:     inspection.CleanName(f.GetLot()),
 		From:    proto.ToTime(f.GetFrom()),
 		To:      proto.ToTime(f.GetTo()),
 	}

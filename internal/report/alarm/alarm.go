@@ -28,6 +28,10 @@ const (
 	// ExpiryCorrected has the Subject LOT/EXPIRY/PARTS, with the earlier date and the number of parts that have passed
 	// with it. PARTS is empty if that number is unknown. Acknowledging the alarm also clears it.
 	ExpiryCorrected Kind = "expiry_corrected"
+	// RollbackPassesDefects has the Subject RECIPE/TIME/DEFECTS, with the time of the rollback in RFC 3339, and the
+	// number of confirmed defects that pass. DEFECTS is empty if they could not be judged. Acknowledging the alarm also
+	// clears it.
+	RollbackPassesDefects Kind = "rollback_passes_defects"
 )
 
 // Kinds returns all kinds in the order of their bits in the PLC alarm register. Only append to the list, because PLC
@@ -36,15 +40,19 @@ func Kinds() []Kind {
 	return []Kind{
 		ConsecutiveDefects, RepeatedLocation, LateAnswers, NoFrames, FrozenCamera,
 		DiskSpace, ConsumerFailing, ChallengeOverdue, ChallengeFailed, CameraAway,
-		ValueDrift, NotJudged, LowYield, ExpiryCorrected,
+		ValueDrift, NotJudged, LowYield, ExpiryCorrected, RollbackPassesDefects,
 	}
 }
 
 // HasNoRule reports whether the store raises the alarm together with its cause, such as a failed challenge. Such alarms
 // are always enabled, and the alarm monitor does not evaluate them.
 func (k Kind) HasNoRule() bool {
-	return k == ChallengeOverdue || k == ChallengeFailed || k == ExpiryCorrected
+	return k == ChallengeOverdue || k == ChallengeFailed || k.EndsWhenAcknowledged()
 }
+
+// EndsWhenAcknowledged reports whether acknowledging also clears the alarm, because nothing that happens on the line
+// could end it.
+func (k Kind) EndsWhenAcknowledged() bool { return k == ExpiryCorrected || k == RollbackPassesDefects }
 
 // Bit returns the kind's mask in a PLC's alarm register. An unknown kind maps to the highest bit.
 func (k Kind) Bit() uint16 {

@@ -28,7 +28,8 @@ type JobOrders interface {
 	SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
 	// OrdersOf returns up to limit of a station's job orders, newest first.
 	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
-	// ReportEarlierExpiries returns the expiry dates that a recorded order corrects, and raises alarms about them.
+	// ReportEarlierExpiries returns the expiry dates that a recorded order corrects. It puts the parts on hold that
+	// a check has passed against those dates, and raises alarms about them.
 	ReportEarlierExpiries(ctx context.Context, o inspection.JobOrder) ([]inspection.EarlierExpiry, error)
 }
 
@@ -110,17 +111,17 @@ func (s *JobService) SetJob(
 	if o, err = s.Submit(ctx, o); err != nil {
 		return nil, err
 	}
-	// The alarm must be raised even if the caller does not wait for the answer.
+	// The parts must be held even if the caller does not wait for the answer.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), expiryTimeout)
 	defer cancel()
 	earlier, err := s.JobOrders.ReportEarlierExpiries(ctx, o)
 	if err != nil {
-		return nil, fmt.Errorf("the job order is set, but it may correct an expiry without an alarm: %w: "+
+		return nil, fmt.Errorf("the job order is set, but it may correct an expiry without holding the parts: %w: "+
 			"send the order again", err)
 	}
 	resp := &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}
 	for _, e := range earlier {
-		m := &assayv1.EarlierExpiry{Expiry: e.Order.Expiry}
+		m := &assayv1.EarlierExpiry{Expiry: e.Order.Expiry, Containment: e.Containment}
 		if e.PassedParts != nil {
 			m.PassedParts = new(uint32(*e.PassedParts))
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -155,6 +156,16 @@ func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) 
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
 	if refused, ok := errors.AsType[*draft.GateError](cause); ok {
 		body["held"] = map[string]any{"draft": refused.Draft, "byRule": refused.ByRule, "lost": refused.Lost}
+	}
+	if known, ok := errors.AsType[*inspection.ProblemError](cause); ok {
+		params := map[string]string{} // The API never sends null for a map.
+		maps.Copy(params, known.Problem.Params)
+		body["problem"] = map[string]any{
+			"code":    known.Problem.Code,
+			"subject": "",
+			"params":  params,
+			"text":    known.Problem.Text,
+		}
 	}
 	if errors.Is(cause, ErrNeedsReason) {
 		body["needsReason"] = true

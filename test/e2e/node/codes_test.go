@@ -1,8 +1,10 @@
 package node_test
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -222,11 +224,13 @@ tools: {expiry: {code: {format: datamatrix, pattern: '(?P<date>.{6})-.', date_fr
 		{"2029-01-31", "L2", "", inspection.Undetermined},
 		{"", "", "", inspection.Undetermined},
 	}
+	var passed inspection.ResultID
 	for i, c := range cases {
 		a.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", c.ordered)
 		im := codetest.Draw(t, 120, 120, codetest.Mark{Text: fmt.Sprint("290131-", i), X: 60, Y: 60, ModulePx: 5})
 		id := a.Judge(cam, inspection.Frame{Recipe: "carton", Lot: c.lot, Image: codetest.Raw(im)}).Answer.ID
 		a.WaitImageKept(id)
+		passed = cmp.Or(passed, id)
 		if r := b.Result(id); r.Effective.Verdict != c.want || r.Frame.Expiry != c.recorded {
 			t.Errorf("%+v: got %v (%s) with the expiry %q", c, r.Effective.Verdict, r.Primary().Detail, r.Frame.Expiry)
 		}
@@ -240,6 +244,20 @@ tools: {expiry: {code: {format: datamatrix, pattern: '(?P<date>.{6})-.', date_fr
 
 	corrected := b.MustAssay("job", "--line", "line-1", "--station", "aoi", "--lot", "L1", "--expiry", "2029-03-31")
 	testutil.WantText(t, corrected, "earlier expiry 2029-01-31. Parts that have passed with that date: 1.")
+	testutil.Eventually(t, "the part is on hold", func() error {
+		if got := a.Result(passed).Effective; got.Reason != inspection.ReasonContained {
+			return fmt.Errorf("got %+v", got)
+		}
+		return nil
+	})
+	testutil.WantText(t, corrected, "assay containments undo c-")
+	// The part's date has been corrected twice, because the third order returned to it.
+	for _, id := range regexp.MustCompile(`c-[0-9a-f]{8}`).FindAllString(a.MustAssay("containments"), -1) {
+		a.MustAssay("containments", "undo", id, "--reason", "the print is right")
+	}
+	if got := b.Result(passed).Effective; got.Verdict != inspection.Pass {
+		t.Errorf("got %+v after the undo, want PASS", got)
+	}
 	hasAlarm := func() bool {
 		_, alarms := a.Get("/v1/alarms")
 		return strings.Contains(alarms, "L1/2029-01-31/1")

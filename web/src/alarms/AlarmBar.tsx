@@ -43,8 +43,8 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
           <NodeText>{detail}</NodeText>
         </p>
         {link && (
-          <button className="notice-link" onClick={() => open(link)}>
-            {t.alarms.openStation}
+          <button className="notice-link" onClick={() => open(link.href)}>
+            {link.label}
           </button>
         )}
       </>

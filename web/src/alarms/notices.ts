@@ -1,4 +1,5 @@
 // What the alarm bar shows, and in which order.
+import { href, path } from '../app/route.ts'
 import { formatProblem, type Texts } from '../i18n/index.ts'
 import { inPageWords } from '../problems/pageWords.ts'
 import type { Alarm, Problem, StoppedStation } from '../wire.gen.ts'
@@ -17,8 +18,8 @@ export interface Notice {
   /** The node's own words, in English. */
   detail: string
   alarm?: Alarm
-  /** To the station in the console. */
-  link?: string
+  /** To the place in the console at which to act. */
+  link?: { href: string; label: string }
 }
 
 type KindTexts = Record<string, { title(...subject: string[]): string; hint: string } | undefined>
@@ -29,8 +30,10 @@ export const placeOf = ({ line, station }: { line: string; station: string }) =>
 export const isAboutDefect = ({ kind }: Alarm) =>
   kind === 'consecutive_defects' || kind === 'repeated_location'
 
-/** Splits the subject of an expiry_corrected alarm, which is LOT/EXPIRY/PARTS. The lot may contain slashes. */
-function splitExpiry(subject: string) {
+/** These subjects are LOT/EXPIRY/PARTS and RECIPE/TIME/DEFECTS. The first name may contain slashes. */
+const threePartKinds = ['expiry_corrected', 'rollback_passes_defects']
+
+function splitSubject(subject: string) {
   const words = subject.split('/')
   return [words.slice(0, -2).join('/'), ...words.slice(-2)]
 }
@@ -39,16 +42,21 @@ function splitExpiry(subject: string) {
 export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) => string): Notice {
   const text = (t.alarms.kinds as KindTexts)[alarm.kind]
   const subject = isAboutDefect(alarm) ? classLabel(alarm.subject) : alarm.subject || alarm.node
+  const words = threePartKinds.includes(alarm.kind) ? splitSubject(subject) : [subject]
+  const [recipe, from] = words
+  const containment = {
+    href: href(path`products/${recipe}/containment`, { from }),
+    label: t.alarms.findAffected,
+  }
   return {
     key: alarm.id,
     level: alarm.acknowledgedBy ? 'acknowledged' : 'new',
     place: placeOf(alarm),
-    title:
-      text?.title(...(alarm.kind === 'expiry_corrected' ? splitExpiry(subject) : [subject])) ??
-      alarm.kind,
+    title: text?.title(...words) ?? alarm.kind,
     hint: text?.hint ?? inPageWords(alarm.message),
     detail: alarm.message,
     alarm,
+    link: alarm.kind === 'rollback_passes_defects' ? containment : undefined,
   }
 }
 
@@ -64,7 +72,10 @@ function stationNotice(station: StoppedStation, t: Texts): Notice {
     title: inSetup ? t.alarms.inSetup : t.alarms.stopped,
     hint: formatProblem(station.problem, t),
     detail: inSetup ? '' : station.reason,
-    link: `#stations/${encodeURIComponent(station.line)}/${encodeURIComponent(station.station)}`,
+    link: {
+      href: path`#stations/${station.line}/${station.station}`,
+      label: t.alarms.openStation,
+    },
   }
 }
 

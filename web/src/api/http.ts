@@ -1,6 +1,7 @@
 // JSON requests to the node, and their errors.
 import { languageTag, textsFor } from '../i18n/index.ts'
 import { inPageWords } from '../problems/pageWords.ts'
+import { sentenceOf } from '../problems/sentence.ts'
 import type { Error as WireError } from '../wire.gen.ts'
 
 /** A change that the gate has refused, and kept as a draft. */
@@ -59,9 +60,11 @@ function upload(url: string, init: RequestInit, onUpload: UploadListener): Promi
   })
 }
 
+const isChinese = () => globalThis.document?.documentElement?.lang === languageTag('zh')
+
 /** The node's words are English. In another language, the meaning of its code comes first. */
 function translate(code: number | 'unreachable' | undefined, message: string): string {
-  if (globalThis.document?.documentElement?.lang !== languageTag('zh')) return message
+  if (!isChinese()) return message
   const { errors, otherError, withOriginal } = textsFor('zh')
   return withOriginal(errors[codeNames[code ?? ''] ?? ''] ?? otherError, message)
 }
@@ -102,7 +105,9 @@ export async function fetchResponse(
 
   const { status } = response
   const body = (await response.json().catch(() => ({}))) as Partial<WireError>
-  const message = translate(body.code, inPageWords(body.message ?? `HTTP ${status}`))
+  const message =
+    (body.problem && sentenceOf(body.problem, isChinese() ? 'zh' : 'en')) ??
+    translate(body.code, inPageWords(body.message ?? `HTTP ${status}`))
   if (status === unauthorizedStatus) {
     dispatchEvent(new Event(loginRequiredEvent))
     throw new UnauthenticatedError(message) // not a refusal, so the caller tries again after the login

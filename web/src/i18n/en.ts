@@ -679,7 +679,14 @@ export const en = (part: string) => ({
       expiry_corrected: {
         title: (lot: string, expiry: string, parts: string) =>
           `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`,
-        hint: 'Find them in the lot’s export of results, and check their date. Acknowledging ends this alarm.',
+        hint: 'The parts whose date a check has verified are on hold. Decide them in the review, or undo the holds under the product’s Containment. Acknowledging ends this alarm.',
+      },
+      rollback_passes_defects: {
+        title: (product: string, _time: string, defects: string) =>
+          defects
+            ? `Since its rollback, ${product} passes confirmed defects: ${defects}.`
+            : `After its rollback, ${product} could not be tested on its confirmed defects.`,
+        hint: 'Release a version that finds them, and then find the parts that have passed since the rollback. Acknowledging ends this alarm.',
       },
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
@@ -729,6 +736,7 @@ export const en = (part: string) => ({
     stopped: 'The station is stopped.',
     inSetup: 'The station is in setup.',
     openStation: 'Open the station',
+    findAffected: 'Find the affected parts',
   },
 
   waitingBoard: {

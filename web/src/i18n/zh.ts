@@ -633,7 +633,14 @@ export const zh = (part: string): Texts => ({
       expiry_corrected: {
         title: (lot, expiry, parts) =>
           `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`,
-        hint: '请在该批次的结果导出中找到这些工件，并核对其日期。确认后此报警即结束。',
+        hint: '日期经检查项核对过的工件已被扣留。请复判这些工件，或在产品的“围堵”中撤销扣留。确认后此报警即结束。',
+      },
+      rollback_passes_defects: {
+        title: (product, _time, defects) =>
+          defects
+            ? `${product} 回滚后会放过已确认的缺陷：${defects} 个。`
+            : `${product} 回滚后未能用已确认的缺陷进行测试。`,
+        hint: '请发布能检出这些缺陷的版本，然后查找回滚以来已通过的工件。确认后此报警即结束。',
       },
       value_drift: {
         title: (value) => `${value} 正向限值漂移。`,
@@ -683,6 +690,7 @@ export const zh = (part: string): Texts => ({
     stopped: '工位已停止。',
     inSetup: '工位处于调试模式。',
     openStation: '打开工位',
+    findAffected: '查找受影响的工件',
   },
 
   waitingBoard: {

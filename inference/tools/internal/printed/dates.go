@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -157,6 +158,11 @@ func (d Date) addTo(p inspection.Proposal) inspection.Proposal {
 		p["date_from"] = jobOrder
 	}
 	return p
+}
+
+// CountFromOrder reports whether one of the dates counts from the expiry in the job order.
+func (d Dates) CountFromOrder() bool {
+	return slices.ContainsFunc(d.Fields[:], func(f Date) bool { return f.Format != "" && f.FromOrder })
 }
 
 // Unknown returns the reason why a part's dates cannot be worked out, or the zero Problem if they can.

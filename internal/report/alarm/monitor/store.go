@@ -89,7 +89,7 @@ func (s SQLStore) RecordAlarms(ctx context.Context, events ...alarm.Alarm) error
 }
 
 // AcknowledgeAlarms acknowledges the active alarms among ids and returns them. It does not overwrite an earlier
-// acknowledgement. An ExpiryCorrected alarm is also cleared, because nothing that happens on the line could end it.
+// acknowledgement. It also clears the alarms whose kind ends when it is acknowledged.
 func (s SQLStore) AcknowledgeAlarms(
 	ctx context.Context,
 	ids []string,
@@ -115,7 +115,7 @@ func (s SQLStore) AcknowledgeAlarms(
 			if err := t.Update("alarms", set, store.Column{"id", a.ID}); err != nil {
 				return err
 			}
-			if a.Kind == alarm.ExpiryCorrected {
+			if a.Kind.EndsWhenAcknowledged() {
 				if err := t.RecordAlarms([]alarm.Alarm{{ID: a.ID, ClearedAt: a.AcknowledgedAt}}); err != nil {
 					return err
 				}

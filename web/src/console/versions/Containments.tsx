@@ -14,9 +14,13 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo, type TabProps, type User } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { Button, FramesFields, lastShift, Stamp, toFilter, usePage } from './parts.tsx'
+import { Button, FramesFields, framesSince, lastShift, Stamp, toFilter, usePage } from './parts.tsx'
 
 const stateOf = (it: Containment) => shortName(it.state, 'CONTAINMENT_STATE_')
+
+/** The parts of a corrected expiry are known to be affected, although they were not judged again. */
+const affectedParts = (it: Containment) =>
+  (it.scope?.expiry ? it.unjudged : it.affected)?.parts ?? 0
 
 function ContainmentStatus({ of }: { of: Containment }) {
   const state = stateOf(of)
@@ -26,18 +30,23 @@ function ContainmentStatus({ of }: { of: Containment }) {
 }
 
 function Scope({ of: { scope } }: { of: Containment }) {
-  const { frames } = useTexts(texts)
+  const { frames, containment } = useTexts(texts)
   const range = [scope?.from, scope?.to].map((at) => (at ? formatDateTime(at) : '…'))
   const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
     scope?.[name] ? [`${frames[name]} ${scope[name]}`] : [],
   )
-  return [range.join(' – '), ...limits].join(' · ')
+  return [scope?.expiry ? containment.expiry(scope.expiry) : range.join(' – '), ...limits].join(
+    ' · ',
+  )
 }
 
 function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): void }) {
-  const { recipe, user } = props
+  const { recipe, user, params } = props
   const text = useTexts(texts).containment
-  const [frames, setFrames] = useState(lastShift)
+  const [frames, setFrames] = useState(() => {
+    const from = Date.parse(params.from ?? '')
+    return from ? framesSince(from) : lastShift()
+  })
   const submit = async () => {
     if (!frames.from && !frames.lot) throw new Error(text.needsRange)
     const request = { recipe: recipe.name, filter: toFilter(frames), by: user.by }
@@ -73,12 +82,15 @@ function Items({ of }: { of: Containment }) {
     CONTAINMENT_KIND_AFFECTED: text.affectedItem,
     CONTAINMENT_KIND_PENDING: text.pendingItem,
   }
-  const finding = ({ kind, why }: ContainmentItem) => (
-    <span className="versions-stamp">
-      <b>{kinds[kind] ?? text.unjudgedItem}</b>
-      <NodeText>{why}</NodeText>
-    </span>
-  )
+  const finding = ({ kind, why }: ContainmentItem) =>
+    of.scope?.expiry ? (
+      text.expiry(of.scope.expiry)
+    ) : (
+      <span className="versions-stamp">
+        <b>{kinds[kind] ?? text.unjudgedItem}</b>
+        <NodeText>{why}</NodeText>
+      </span>
+    )
   return (
     <>
       <Loaded from={page}>
@@ -87,7 +99,7 @@ function Items({ of }: { of: Containment }) {
             label={text.parts}
             rows={items}
             keyOf={(it) => it.resultId}
-            empty={text.noParts}
+            empty={of.examinedParts === 0 ? text.noneExamined : text.noParts}
             columns={[
               { title: text.serial, cell: serial },
               {
@@ -169,11 +181,12 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
         </p>
       )}
       <dl>
-        {figure(text.affected, affected)}
-        {figure(text.unjudged, unjudged)}
+        {typeof of.examinedParts === 'number' && figure(text.examined, of.examinedParts)}
+        {figure(text.affected, affectedParts(of))}
+        {!of.scope?.expiry && figure(text.unjudged, unjudged)}
         {figure(text.heldImages, (of.affected?.heldFrames ?? 0) + (of.unjudged?.heldFrames ?? 0))}
       </dl>
-      {unjudged > 0 && <p className="muted">{text.unjudgedHint}</p>}
+      {unjudged > 0 && !of.scope?.expiry && <p className="muted">{text.unjudgedHint}</p>}
       {pending > 0 && <Note tone="warning">{text.pending(pending)}</Note>}
       {anonymous > 0 && <Note tone="warning">{text.anonymous(anonymous)}</Note>}
       {of.awayNodes.length > 0 && <Note tone="warning">{text.away(of.awayNodes.join(', '))}</Note>}
@@ -215,6 +228,8 @@ export function Containments(props: TabProps) {
   const all = useTexts(texts)
   const text = all.containment
   const [planning, setPlanning] = useState(false)
+  // The alarm about a rollback links here with the time from which to search.
+  const isOffered = Boolean(params.from && user.canChange && recipe.active)
   const list = useResource(apiURL('/v1/containments', { query: { page_size: 200 } }))
   const shown = useResource(
     params.id && apiURL('/v1/containments/{id}', { path: { id: params.id } }),
@@ -252,7 +267,7 @@ export function Containments(props: TabProps) {
                 { title: all.tabs.containment, cell: name },
                 { title: all.state, cell: (it) => <ContainmentStatus of={it} /> },
                 { title: text.scope, cell: (it) => <Scope of={it} /> },
-                { title: text.affected, cell: (it) => it.affected?.parts ?? 0, kind: 'number' },
+                { title: text.affected, cell: affectedParts, kind: 'number' },
               ]}
             />
           )}
@@ -263,14 +278,17 @@ export function Containments(props: TabProps) {
           {(it) => <Details key={it.id} of={it} user={user} reload={reload} />}
         </Loaded>
       )}
-      {planning && (
+      {(planning || isOffered) && (
         <PlanDialog
           {...props}
           onPlanned={(id) => {
             go(linkOf(id))
             reload()
           }}
-          onClose={() => setPlanning(false)}
+          onClose={() => {
+            setPlanning(false)
+            if (location.hash.includes('from=')) go(linkTo(recipe.name, 'containment'))
+          }}
         />
       )}
     </>

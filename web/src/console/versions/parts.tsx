@@ -118,8 +118,11 @@ export interface Frames {
 
 const shiftLength = 8 * 3_600_000
 
-export function lastShift(): Frames {
-  const start = new Date(Date.now() - shiftLength)
+export const lastShift = () => framesSince(Date.now() - shiftLength)
+
+/** The form has only minutes, so the time is rounded down. */
+export function framesSince(time: number): Frames {
+  const start = new Date(time)
   start.setMinutes(start.getMinutes() - start.getTimezoneOffset())
   return { from: start.toISOString().slice(0, 16), to: '', lot: '', line: '', station: '' }
 }

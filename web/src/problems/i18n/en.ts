@@ -1,3 +1,4 @@
+import { containments } from './containments.en.ts'
 import { guards } from './guards.en.ts'
 import { keys } from './keys.en.ts'
 import { objections } from './objections.en.ts'
@@ -7,7 +8,7 @@ import { teaching } from './teaching.en.ts'
 import { warnings } from './warnings.en.ts'
 
 export const en = {
-  sentences: { warnings, objections, reasons, guards, refusals, teaching },
+  sentences: { warnings, objections, reasons, guards, refusals, teaching, containments },
   keys,
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,

@@ -1,4 +1,5 @@
 import type { en } from './en.ts'
+import { containments } from './containments.zh.ts'
 import { guards } from './guards.zh.ts'
 import { keys } from './keys.zh.ts'
 import { objections } from './objections.zh.ts'
@@ -8,7 +9,7 @@ import { teaching } from './teaching.zh.ts'
 import { warnings } from './warnings.zh.ts'
 
 export const zh: typeof en = {
-  sentences: { warnings, objections, reasons, guards, refusals, teaching },
+  sentences: { warnings, objections, reasons, guards, refusals, teaching, containments },
   keys,
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
