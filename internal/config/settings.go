@@ -237,8 +237,8 @@ type Pipeline struct {
 
 // Images says where images are kept, and how much space they may take.
 type Images struct {
-	// The disk space that images may use, in bytes. Above this limit, the node deletes PASS images first, then
-	// unreviewed images, then reviewed images. 0: only min_free applies.
+	// The disk space that images may use, in bytes. Above this limit, the node deletes PASS images first, and the
+	// images of spot checks and defects that wait for review last. 0: only min_free applies.
 	Budget Bytes `koanf:"budget"`
 	// Free bytes to leave on the data disk, as a reserve for the database and for temporary files. Old images are
 	// deleted to keep this much free. Backups, uploads and model training may use the reserve temporarily, except for

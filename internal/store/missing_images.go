@@ -36,7 +36,8 @@ func (t *Tx) checkDecidableUnseen(r *resultRow, before []inspection.Disposition)
 		return err
 	}
 	return fmt.Errorf("%w: %s, so nobody can see that its defect is a false call: look at the part itself and "+
-		"judge the whole part with a reason (judged_good with a comment), or inspect the part again",
+		"judge the whole part with a reason (judged_good with a comment), "+
+		"or record its repair and inspect it again",
 		inspection.ErrRefused, why)
 }
 
