@@ -204,7 +204,10 @@ test('a decision counts only after its image was on the screen for the minimum t
   display(store, first, 'drawn', 1000) // a late report about the previous item
   expect(tried('false_call', 2000)).toBe('tooSoon')
   display(store, store.getSnapshot().sceneID, 'missing', 2000)
-  expect([tried('false_call', 3000), tried('judged_good', 3000)]).toEqual(['imageMissing', 'c'])
+  expect(tried('false_call', 3000)).toBe('imageMissing')
+  expect(tried('judged_good', 3000)).toBe('reasonWithoutImage')
+  store.dispatch({ type: 'noteChanged', note: 'checked by hand' })
+  expect(tried('judged_good', 3000)).toBe('c')
   store.undo(4000)
   await settle()
   store.undo(4050)

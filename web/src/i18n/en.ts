@@ -264,9 +264,13 @@ export const en = (part: string) => ({
     'Images are kept only for a limited time. ' +
     `Look at the ${part} itself, then judge it as a whole.`,
   imageLost: 'The image is lost',
-  imageLostHint: `The node had it and cannot find it. Look at the ${part} itself, and notify the admin.`,
+  imageLostHint: `The node crashed before it had written the image, or cannot find the file. Look at the ${part} itself, and notify the admin.`,
   imageUnreadable: 'The image cannot be shown',
   imageUnreadableHint: `It is fetched again automatically. If it does not appear, look at the ${part} itself.`,
+  defectWithoutImage:
+    'Without its image, a defect cannot be cleared as a false call. ' +
+    `Judge the whole ${part} good with a reason (⇧F), judge it bad (⇧D), or record a repair and inspect it again.`,
+  reasonWithoutImage: `There is no image of the defect. Say why the ${part} is good, for example how you have checked it.`,
   unreachableSince: (since: string) => `The node has not answered since ${since}.`,
   unreachableHint:
     'Your decisions are kept, and sent when it is back. If this lasts, notify an engineer.',
@@ -491,7 +495,7 @@ export const en = (part: string) => ({
     `Recorded for ${count(n, 'part')}.` +
     (skipped
       ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, ` +
-        'frozen camera, or held by another person (needs an engineer with a reason).'
+        'frozen camera, or, unless an engineer gives a reason, held by another person or image gone.'
       : ''),
   bulkUndoing: 'Undoing the bulk decision…',
   bulkUndone: (n: number) => `The bulk decision was undone for ${count(n, 'part')}.`,

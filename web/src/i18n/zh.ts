@@ -250,9 +250,11 @@ export const zh = (part: string): Texts => ({
   imageDeleted: '图像已按规则删除',
   imageDeletedHint: `图像只保留一段时间。请查看实物，然后对此${part}作整体判定。`,
   imageLost: '图像丢失',
-  imageLostHint: '节点找不到这幅图像。请查看实物，并通知管理员。',
+  imageLostHint: '节点在写入图像前崩溃，或找不到图像文件。请查看实物，并通知管理员。',
   imageUnreadable: '图像无法显示',
   imageUnreadableHint: '将自动重新获取。若仍未显示，请查看实物。',
+  defectWithoutImage: `没有图像的缺陷不能判为误报。请填写原因后判为整体合格（⇧F）、判为整体不良（⇧D），或记录维修后重新检测此${part}。`,
+  reasonWithoutImage: `没有此缺陷的图像。请说明此${part}合格的原因，例如您是如何检查的。`,
   unreachableSince: (since) => `节点自 ${since} 起没有响应。`,
   unreachableHint: '您的判定已保留，节点恢复后会自动发送。若长时间无响应，请通知工程师。',
   nodeNotReady: '节点目前不在判定。',
@@ -457,7 +459,7 @@ export const zh = (part: string): Texts => ({
   bulkDone: (n, skipped) =>
     `已记录 ${n} 件。` +
     (skipped
-      ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像、相机图像冻结，或被他人扣留（需工程师填写原因）。`
+      ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像、相机图像冻结，被他人扣留或图像已不存在（后两种需工程师填写原因）。`
       : ''),
   bulkUndoing: '正在撤销批量判定…',
   bulkUndone: (n) => `已撤销 ${n} 件的批量判定。`,

@@ -23,6 +23,7 @@ export function DecisionBar({ classes, isBrief, onToggleBrief, onCommand }: Prop
   const isDisabled = (type: PlainCommand) => {
     if (type === 'undo' || type === 'help') return false
     if (!current || !canDecide) return true
+    if (type === 'false_call' || type === 'real') return display?.status === 'missing'
     return type === 'judged_good' && (current.frozen || current.stopped)
   }
   const button = (type: PlainCommand, key: string, label: string, tone = 'minor', hint = '') => (

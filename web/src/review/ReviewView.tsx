@@ -23,6 +23,7 @@ import { DefectStrip } from './DefectStrip.tsx'
 import { EmptyState } from './EmptyState.tsx'
 import { FilterBar } from './FilterBar.tsx'
 import { QueueList } from './QueueList.tsx'
+import { ReasonDialog } from './ReasonDialog.tsx'
 import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
 import { maxSerials, SerialDialog } from './SerialDialog.tsx'
 import { noneOfThese, SortBar } from './SortBar.tsx'
@@ -229,6 +230,9 @@ export function ReviewView() {
       )}
       {popup === 'help' && <HelpDialog onClose={closePopup} />}
       {popup === 'note' && <NoteDialog onClose={closePopup} />}
+      {snapshot.notice === 'reasonWithoutImage' && (
+        <ReasonDialog key={snapshot.sceneID} onClose={() => store.clearNotice()} />
+      )}
       {drawn && item?.id === drawn.itemID && (
         <ClassDialog
           item={item}

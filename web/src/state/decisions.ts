@@ -1,7 +1,7 @@
 // Deciding and undoing. A decision applies to the snapshot, which is what the operator saw, and never to the feed.
 import type { Result } from '../wire.gen.ts'
 import { startBulkUndo } from './bulk.ts'
-import { checkImageSeen, minViewingTime } from './display.ts'
+import { checkImageSeen, hidesDefect, minViewingTime } from './display.ts'
 import type { NamedDefect, Reply, ReviewEvent, Transition } from './events.ts'
 import { noteFailure, putResult } from './feed.ts'
 import { pushStep, removeStep } from './history.ts'
@@ -86,7 +86,10 @@ function checkDecision(
   if (item.mismatched && clearsCode) return 'mismatched'
   if (appliesToDefect(kind) && !defect) return 'noCalledDefect'
   // Drawing a missed defect proves that the image was seen.
-  return named?.box ? undefined : checkImageSeen(state.snapshot.display, kind, at)
+  if (named?.box) return
+  const { display } = state.snapshot
+  const lacksReason = kind === 'judged_good' && hidesDefect(display, item) && !state.note
+  return checkImageSeen(display, kind, at) ?? (lacksReason ? 'reasonWithoutImage' : undefined)
 }
 
 export function onOverruleAnswered(tx: Transition, confirmed: boolean): void {

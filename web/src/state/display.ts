@@ -1,5 +1,5 @@
 // Whether the operator can have seen the image that a key decides on.
-import type { DispositionKind } from './item.ts'
+import type { DispositionKind, ReviewItem } from './item.ts'
 
 /**
  * Milliseconds for which an image must have been on the screen. Human reaction time is about 250 ms, so an earlier key
@@ -15,6 +15,10 @@ export interface Display {
   /** When the status began, by performance.now(). */
   since: number
 }
+
+/** Whether the item has a defect and no image. The node then passes it only as a whole, and with a reason. */
+export const hidesDefect = (display: Display | undefined, item: ReviewItem) =>
+  display?.status === 'missing' && item.defects.length > 0
 
 /** Why a decision made at a time does not count, or undefined if it does. */
 export function checkImageSeen(

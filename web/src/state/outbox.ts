@@ -2,7 +2,7 @@
 // Decisions are sent one at a time, in order. Their ids make a repeated request idempotent.
 import type { Result } from '../wire.gen.ts'
 import type { Delivery, Reply, Transition } from './events.ts'
-import { putResult, updateResult } from './feed.ts'
+import { putResult, reloadResult, updateResult } from './feed.ts'
 import { fingerprint } from './item.ts'
 import { isRefused, ownDecisions, staleDecisions, unsentDecisions } from './selectors.ts'
 import type { PendingDecision } from './state.ts'
@@ -69,6 +69,8 @@ export function onDecisionSent(
     onDelivered(tx, decision, reply.value)
   } else if (reply.failure.kind === 'refused') {
     replaceDecision(tx, { ...decision, refusal: reply.failure.message })
+    // The image may have been deleted since it was shown, which the feed does not report.
+    reloadResult(tx, decision.resultID)
   } else {
     outbox.retryDelay = Math.min(maxRetryDelay, outbox.retryDelay * 2 || minRetryDelay)
     tx.effects.push({

@@ -164,6 +164,7 @@ export type Notice =
   | 'tooSoon'
   | 'tooFast'
   | 'imageMissing'
+  | 'reasonWithoutImage'
   | 'unknownSerial'
   | 'noSimilarSerial'
   | 'searching'

@@ -205,6 +205,9 @@ function PartImage({ item, viewport }: { item: ReviewItem; viewport: Viewport })
     <div className="image-problem">
       <b>{t[problem]}</b>
       <span>{t[`${problem}Hint`]}</span>
+      {status === 'missing' && item.defects.length > 0 && store.needsReview(item) && (
+        <span>{t.defectWithoutImage}</span>
+      )}
       {failed && (
         <button className="button-secondary" onClick={() => setFailed(false)}>
           {t.tryAgain}
