@@ -71,7 +71,8 @@ type teaching struct {
 
 	// These fields contain the flags that the request does not take as they are.
 	recipeFile, reviewShare, levels, box, reason string
-	tools, pass                                  []string
+	tools, pass, accept                          []string
+	leftFiles                                    leftChoice
 	cycleTime, wait                              time.Duration
 	recursive, classes, release, override        bool
 	ignoreColour, wholeCrop                      bool
@@ -138,6 +139,9 @@ func TeachCommand(a *cli.App) *cobra.Command {
 	f.BoolVar(&t.release, "release", false, "release the draft, if the gate allows it")
 	f.StringVar(&t.reason, "reason", "taught with assay teach", "why the change is made, for the audit log")
 	f.BoolVar(&t.override, "override", false, cli.OverrideHelp)
+	f.StringArrayVar(&t.accept, "accept", nil, cli.AcceptHelp)
+	f.Var(&t.leftFiles, "left-files",
+		"keep or withdraw the images whose files have left a folder that you name again; --release may need this")
 	f.DurationVar(&t.wait, "wait", 0, "wait this long for the node to start")
 	registerBy(cmd, &t.req.By)
 	t.labels.Register(cmd)
@@ -178,9 +182,9 @@ func (t *teaching) parseFlags(f *pflag.FlagSet) (err error) {
 		return fmt.Errorf("%w: name the product either with --name, such as --name bottle, or with --recipe", usage.Err)
 	case t.recipeFile != "" && t.req.GetDraft() != "":
 		return fmt.Errorf("%w: a draft has its own recipe: give --draft with --name instead of --recipe", usage.Err)
-	case t.override && (!t.release || !f.Changed("reason")):
-		return fmt.Errorf("%w: --override applies to a release, and needs its own reason: add --release and --reason",
-			usage.Err)
+	case (t.override || len(t.accept) > 0) && (!t.release || !f.Changed("reason")):
+		return fmt.Errorf("%w: --override and --accept apply to a release, and need their own reason: "+
+			"add --release and --reason", usage.Err)
 	case !slices.Contains([]string{"", "standard", "fine", "multiscale"}, t.req.GetGrade()):
 		return fmt.Errorf("%w: --grade %q: give standard, fine or multiscale", usage.Err, t.req.GetGrade())
 	case t.labels.AreGiven() && t.classes:
@@ -354,6 +358,7 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 	grade, size := t.req.GetGrade(), t.req.GetSize()
 	for i, tool := range tools {
 		t.req.Tool = tool
+		t.req.LaterTools = tools[i+1:]
 		t.req.Grade, t.req.Size = grade, size
 		if len(tools) > 1 && t.recipe.Tool(tool).Detector != "" { // The grade and the size are meant for the others.
 			t.req.Grade, t.req.Size = "", 0
@@ -363,7 +368,7 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 		if resp, err = t.teachWithProgress(ctx); err != nil {
 			return "", err
 		}
-		if err := printTaught(t.app, resp); err != nil {
+		if err := printWithDependents(t.app, resp); err != nil {
 			return "", err
 		}
 		if len(resp.GetOutliers()) > 0 && !t.req.GetAcceptOutliers() {
@@ -373,6 +378,9 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 		if t.req.GetNoDraft() {
 			t.req.Edited.Yaml = resp.GetYaml()
 			t.req.Edited.Models = append(t.req.Edited.Models, nameOf(resp.GetModel()))
+			for _, d := range resp.GetDependents() {
+				t.req.Edited.Models = append(t.req.Edited.Models, nameOf(d.GetResult().GetModel()))
+			}
 		}
 	}
 	if !t.isActive || t.app.JSON {
@@ -383,6 +391,24 @@ func (t *teaching) teachTools(ctx context.Context) (draftID string, _ error) {
 		fmt.Fprintln(t.app.Out, "Warning:", t.app.WrapError("compare the versions", err))
 	}
 	return resp.GetDraft(), nil
+}
+
+// printWithDependents prints the report on a taught model, and on each check that was taught again with it.
+func printWithDependents(a *cli.App, resp *assayv1.TeachCollectionResponse) error {
+	if err := printTaught(a, resp); err != nil || a.JSON {
+		return err
+	}
+	for _, d := range resp.GetDependents() {
+		fmt.Fprintf(
+			a.Out,
+			"\nThe check %s depends on the finder's boxes, so it was taught again too.\n",
+			cli.OneLine(d.GetTool()),
+		)
+		if err := printTaught(a, d.GetResult()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // teachWithProgress makes the call, and meanwhile shows its progress on a terminal.
@@ -412,6 +438,7 @@ func (t *teaching) teachWithProgress(ctx context.Context) (*assayv1.TeachCollect
 
 func (t *teaching) releaseDraft(ctx context.Context, id string) error {
 	req := &assayv1.ReleaseDraftRequest{Id: id, By: t.req.GetBy(), Reason: t.reason, Override: t.override}
+	req.Accept = t.accept
 	resp, err := assayv1.NewDraftServiceClient(t.conn).ReleaseDraft(ctx, req)
 	if err != nil {
 		return fmt.Errorf("draft %s is saved, but not released: %s", id, status.Convert(err).Message())

@@ -60,7 +60,7 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (uploaded []up
 	if err != nil {
 		return nil, err
 	}
-	return uploaded, t.printLeft(ctx, paths, uploaded)
+	return uploaded, t.settleLeft(ctx, paths, uploaded)
 }
 
 // addLabelled adds images that are good or bad.
