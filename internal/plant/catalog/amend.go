@@ -59,9 +59,9 @@ func (c *Catalog) Amend(ctx context.Context, v draft.Version, a draft.Amendment)
 		recipes = append(slices.DeleteFunc(recipes, func(r draft.Recipe) bool { return r.Name == edited.Name }), edited)
 	}
 	refs := slices.Clone(v.Draft.Models)
-	if a.Model.Name != "" {
-		isReplaced := func(m inspection.ModelRef) bool { return m.Name == a.Model.Name }
-		refs = append(slices.DeleteFunc(refs, isReplaced), a.Model)
+	for _, model := range a.Models {
+		isReplaced := func(m inspection.ModelRef) bool { return m.Name == model.Name }
+		refs = append(slices.DeleteFunc(refs, isReplaced), model)
 		// The model belongs to this text of the recipe, so the draft must become stale if somebody edits the recipe.
 		if !slices.ContainsFunc(recipes, func(r draft.Recipe) bool { return r.Name == v.Source.Name }) {
 			recipes = append(recipes, v.Source)

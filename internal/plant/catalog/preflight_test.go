@@ -199,7 +199,11 @@ func TestTaughtDraftIsStaleOnceItsRecipeHasChanged(t *testing.T) {
 	v, err := s.Version(t.Context(), "x", "")
 	s.must(err)
 	second := s.resolve(inspection.ModelSelector{Name: "s", Version: "2"})
-	taught, err := s.Amend(t.Context(), v, draft.Amendment{YAML: v.Source.Body, Model: second, By: "ann"})
+	taught, err := s.Amend(
+		t.Context(),
+		v,
+		draft.Amendment{YAML: v.Source.Body, Models: []inspection.ModelRef{second}, By: "ann"},
+	)
 	s.must(err, s.releaseText(edited(soundRecipe, "0, 0, 100, 100", "50, 50, 150, 150"), false))
 	if _, err := s.Release(t.Context(), taught, byAnn); !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("got %v, want the draft to be stale", err)

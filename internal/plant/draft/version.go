@@ -15,8 +15,8 @@ type Version struct {
 
 // Amendment is a change to a Version.
 type Amendment struct {
-	YAML       []byte              // the recipe's new text
-	Model      inspection.ModelRef // a model version to activate, or zero
+	YAML       []byte                // the recipe's new text
+	Models     []inspection.ModelRef // the model versions to activate
 	By, Reason string
 }
 

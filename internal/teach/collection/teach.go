@@ -149,12 +149,14 @@ func (d Deps) teachEdited(
 	if err != nil {
 		return nil, err
 	}
-	made, err := d.teachTool(ctx, r, req, edited)
+	made, checks, err := d.teachWithDependents(ctx, r, req, edited)
 	if err != nil || !wantsDraft(r, made) {
-		return teach.FromTaught(made), err
+		return checks.addTo(teach.FromTaught(made)), err
 	}
 	edited.By = req.By
-	return d.saveDraft(ctx, edited, made)
+	edited.Models = withVersions(edited.Models, checks.versions()...)
+	resp, err := d.saveDraft(ctx, edited, made)
+	return checks.addTo(resp), err
 }
 
 // teachVersion teaches a model of the active version or of a saved draft again.
@@ -172,15 +174,15 @@ func (d Deps) teachVersion(ctx context.Context, r *teachRequest, req teach.Reque
 	if edited.Source.Body, notes, err = d.withWholeCrop(v, tool, r.WholeCrop); err != nil {
 		return nil, err
 	}
-	made, err := d.teachTool(ctx, r, req, asEdited(edited))
+	made, checks, err := d.teachWithDependents(ctx, r, req, asEdited(edited))
 	made.Notes = slices.Concat(made.Notes, notes)
-	resp := teach.FromTaught(made)
+	resp := checks.addTo(teach.FromTaught(made))
 	if err != nil || !wantsDraft(r, made) {
 		return resp, err
 	}
 	saved, err := d.Catalog.Amend(ctx, v, draft.Amendment{
 		YAML:   made.Recipe.YAML,
-		Model:  made.Model,
+		Models: append(checks.versions(), made.Model),
 		By:     req.By,
 		Reason: "taught again from the collection",
 	})
@@ -333,9 +335,7 @@ func (d Deps) toolToTeach(v draft.ResolvedRecipe, named string) (string, error) 
 // saveDraft saves a draft with the recipe and the model version that teaching has made, and with the other model
 // versions of req.
 func (d Deps) saveDraft(ctx context.Context, req draft.Request, made teach.Taught) (*teachResponse, error) {
-	isReplaced := func(m inspection.ModelSelector) bool { return m.Name == made.Model.Name }
-	version := inspection.ModelSelector{Name: made.Model.Name, Version: made.Model.Version}
-	req.Models = append(slices.DeleteFunc(req.Models, isReplaced), version)
+	req.Models = withVersions(req.Models, made.Model)
 	req.Recipes = []inspection.RecipeChange{made.Recipe}
 	req.Reason = fmt.Sprintf("taught from %d images", len(made.Items))
 	if r := made.Report; r.BadParts > 0 {

@@ -7,7 +7,10 @@ import { newJobID } from '../../teach/useTeaching.ts'
 import { useResource } from '../../ui/useResource.ts'
 import { toEdited, toForm } from '../try/api.ts'
 import { useEditing } from './context.ts'
+import type { Edit } from './edits.ts'
+import { withMeasuredSizes } from './objects/rules.ts'
 import { cropsOf, millisecondsOf, modelOf, textAt } from './recipe.ts'
+import { withRuleChanges } from './ruleChanges.ts'
 import { withVersion } from './TeachDialog.tsx'
 import { setValue } from './yamlEdit.ts'
 
@@ -28,6 +31,15 @@ interface Examples {
   items(): string[]
   /** Takes over what teaching has written into the recipe. */
   adopt(yaml: string, taught: TeachCollectionResponse): string
+}
+
+/** Takes over the checks that the node has taught again because they depend on a finder's boxes. */
+function withDependents(edit: Edit, { dependents, yaml: written }: TeachCollectionResponse): Edit {
+  const crops = cropsOf({ ...edit, yaml: written })
+  return dependents.reduce((now, { result }) => {
+    const yaml = withRuleChanges(withMeasuredSizes(now.yaml, written), result!.changes)
+    return { ...now, ...withVersion(now, result!.model!, crops[result!.model!.name]), yaml }
+  }, edit)
 }
 
 /** Teaches a tool's model from labelled images of the collection, and lets the edit judge with the new version. */
@@ -68,9 +80,11 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
       const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
       change((now) => {
-        const yaml = adopt(now.yaml, taught)
+        const adopted = { ...now, yaml: adopt(now.yaml, taught) }
+        const next = withDependents(adopted, taught)
+        const { yaml } = next
         return {
-          ...withVersion(now, taught.model!, cropsOf(edit)[model]),
+          ...withVersion(next, taught.model!, cropsOf(edit)[model]),
           yaml: budget ? setValue(yaml, ['budget'], `${budget}ms`) : yaml,
         }
       })

@@ -39,6 +39,9 @@ export function DetectorResult({
           {text.show}
         </button>
       )}
+      {taught.dependents.map(({ tool }) => (
+        <p key={tool}>{text.dependent(tool)}</p>
+      ))}
       {confused.map(({ first, second }) => (
         <Note key={`${first}/${second}`} tone="warning">
           {text.confused(first, second)}

@@ -90,6 +90,8 @@ export const en = {
     mistakes: (extra: number, wrong: number) => `Extra boxes: ${extra}. Wrong class: ${wrong}.`,
     heldOut: (n: number) => `This test used ${count(n, 'image')} that it had not learned.`,
     show: 'Show the mistakes',
+    dependent: (tool: string) =>
+      `The check “${tool}” depends on these boxes, so it was taught again too.`,
     confused: (first: string, second: string) =>
       `“${first}” and “${second}” are often confused. “Several parts in one image” with “Which kind is it?” on each object tells them apart better.`,
     tooSmall: (px: number) =>

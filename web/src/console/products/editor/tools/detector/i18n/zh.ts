@@ -87,6 +87,7 @@ export const zh: typeof en = {
     mistakes: (extra, wrong) => `多余的方框：${extra}。类别错误：${wrong}。`,
     heldOut: (n) => `此测试使用了 ${n} 张未学习过的图像。`,
     show: '显示错误',
+    dependent: (tool) => `检查项“${tool}”依赖这些方框，因此也已重新示教。`,
     confused: (first, second) =>
       `“${first}”和“${second}”经常混淆。使用“一张图像中有多个工件”并对每个物体分类，可以更好地区分它们。`,
     tooSmall: (px) =>
