@@ -54,15 +54,23 @@ func (s *Service) successors(e draft.Effect, active inspection.ModelRef) (next [
 	return next
 }
 
+// codeForgetsDefects is the code of the objection if all the lost images are bad.
+const codeForgetsDefects inspection.ProblemCode = "GATE_FORGETS_DEFECTS"
+
 func describeLoss(next inspection.ModelRef, lost []models.TrainingImage) inspection.Problem {
-	code, what := inspection.ProblemCode("GATE_FORGETS_IMAGES"), "images"
-	if !slices.ContainsFunc(lost, func(im models.TrainingImage) bool { return !im.Defective() }) {
-		code, what = "GATE_FORGETS_DEFECTS", "bad images"
+	areBad := !slices.ContainsFunc(lost, func(im models.TrainingImage) bool { return !im.Defective() })
+	what := "images"
+	if areBad {
+		what = "bad images"
 	}
 	names := abbreviatedList(imageNames(lost, func(models.TrainingImage) bool { return true }))
-	p := inspection.Problemf(code, "would get model %s, which lacks %s that the active version has learned (%d: %s). "+
-		"They were missing from the collection, although nobody has withdrawn them, so add these images or decide their "+
-		"parts again, and teach again", next.Label(), what, len(lost), names)
+	p := inspection.Problemf("GATE_FORGETS_IMAGES",
+		"would get model %s, which lacks %s that the active version has learned (%d: %s). They were missing from the "+
+			"collection, although nobody has withdrawn them, so add these images or decide their parts again, and teach "+
+			"again", next.Label(), what, len(lost), names)
+	if areBad {
+		p.Code = codeForgetsDefects
+	}
 	return p.With("count", len(lost)).With("images", names)
 }
 

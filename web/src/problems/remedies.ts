@@ -96,6 +96,8 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_NO_DEFECTS: 'images',
   GATE_LABELS_CHANGED: 'images',
   GATE_FORGETS_DEFECTS: 'images',
+  GATE_FORGETS_IMAGES: 'images',
+  GATE_REGION_PARTLY_SEEN: 'checks',
   GATE_LEARNED_TEST_IMAGES: 'images',
   GATE_LEARNED_OUTLIERS: 'images',
   GATE_MISSES_HELD_OUT: 'images',

@@ -1,4 +1,4 @@
-// Releases a draft that newly misses some bad images, once the engineer has accepted each of them (ADR 0177).
+// Releases a draft once the engineer has accepted each objection, and each newly missed image (ADR 0177).
 import type { ReactNode } from 'react'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Objection } from '../../wire.gen.ts'
@@ -11,8 +11,13 @@ import { texts } from './i18n/index.ts'
 /** Device pixels. */
 const imageWidth = 480
 
-/** Whether a consent to each of its images lifts the objection. */
-export const isAcceptable = ({ byRule, items }: Objection) => !byRule && items.length > 0
+/** What a release must accept to lift the objection: a word for all of it, or else each of its images. */
+const consentsOf = ({ consent, items }: Objection) => (consent ? [consent] : items)
+
+export const isAcceptable = (objection: Objection) =>
+  !objection.byRule && consentsOf(objection).length > 0
+
+export const hasImages = ({ items }: Objection) => items.length > 0
 
 interface Props {
   draft: number
@@ -27,7 +32,7 @@ interface Props {
 
 export function AcceptDialog({ draft, objections, explain, children, onSubmit, onClose }: Props) {
   const text = useTexts(texts).release
-  const ids = objections.flatMap(({ items }) => items)
+  const ids = objections.flatMap(consentsOf)
   return (
     <FormDialog
       title={text.title(draft)}
@@ -40,6 +45,14 @@ export function AcceptDialog({ draft, objections, explain, children, onSubmit, o
       {objections.map((objection, i) => (
         <div key={i} className="versions-accept">
           <p>{explain(objection)}</p>
+          {objection.consent && (
+            <label className="versions-accept-whole">
+              <span>
+                <input type="checkbox" required />
+                {text.acceptObjection}
+              </span>
+            </label>
+          )}
           {objection.items.map((id, at) => (
             <label key={id}>
               <QueuedImage lazy alt="" src={itemURL(objection.testSet, { id }, imageWidth)} />
@@ -51,7 +64,7 @@ export function AcceptDialog({ draft, objections, explain, children, onSubmit, o
           ))}
         </div>
       ))}
-      <p className="muted">{text.acceptHint}</p>
+      <p className="muted">{objections.some(hasImages) ? text.acceptHint : text.consentHint}</p>
     </FormDialog>
   )
 }

@@ -18,7 +18,7 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { AcceptDialog, isAcceptable } from './AcceptDialog.tsx'
+import { AcceptDialog, hasImages, isAcceptable } from './AcceptDialog.tsx'
 import { cannotBeOverridden, linkTo, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
@@ -263,7 +263,11 @@ export function Release(props: Props) {
             <Button onClick={props.onSign}>{text.release.sign}</Button>
           )}
           {canAccept && (
-            <Button onClick={() => setDialog('accept')}>{text.release.acceptImages}</Button>
+            <Button onClick={() => setDialog('accept')}>
+              {objections.every(hasImages)
+                ? text.release.acceptImages
+                : text.release.acceptObjections}
+            </Button>
           )}
           {needsAdmin ? (
             <span className="muted">{text.release.onlyAdmin}</span>

@@ -38,6 +38,14 @@ export const objections = {
     `Its model has learned ${count(p.count, 'image')} whose label was since withdrawn or contradicted. Teach the product again.`,
   GATE_FORGETS_DEFECTS: (p: Params) =>
     `Its model lacks ${count(p.count, 'bad image')} that the active version has learned. Nobody has withdrawn them, so they may have been lost in a restore. Decide these parts again or add their images, and teach again: ${p.images}`,
+  GATE_FORGETS_IMAGES: (p: Params) =>
+    `Its model lacks ${count(p.count, 'image')} that the active version has learned. Nobody has withdrawn them, so they may have been left behind in an import, or lost in a restore. Add them under Images, and teach again.`,
+  GATE_MORE_FALSE_CALLS: (p: Params) =>
+    `It would stop ${p.count} of ${p.good} good images. The active version stops ${p.before} of them.`,
+  GATE_THRESHOLDS_STALE: (p: Params) =>
+    `Its thresholds were set for the model ${p.active}, but ${p.model} scores on another scale, so bad parts could pass. Choose thresholds for this draft, or teach the product again.`,
+  GATE_REGION_PARTLY_SEEN: (p: Params) =>
+    `The model ${p.model} would see only the middle ${p.percent} % of the box ${p.region}, so a defect in the rest would pass. Draw the box in the shape of the model’s input, or use a version of the model that does not crop.`,
   GATE_LEARNED_TEST_IMAGES: (p: Params) =>
     `Its model has learned ${count(p.count, 'image')} that somebody has since reserved for testing. Teach the product again.`,
   GATE_LEARNED_OUTLIERS: (p: Params) =>

@@ -28,6 +28,14 @@ export const objections: typeof en = {
     `其模型学习过的 ${p.count} 张图像的标签已被撤回或推翻。请重新示教该产品。`,
   GATE_FORGETS_DEFECTS: (p) =>
     `其模型缺少当前版本学习过的 ${p.count} 张不良图像。没有人撤回这些图像，它们可能在恢复备份时丢失。请重新判定这些工件或添加其图像，然后重新示教：${p.images}`,
+  GATE_FORGETS_IMAGES: (p) =>
+    `其模型缺少当前版本学习过的 ${p.count} 张图像。没有人撤回这些图像，它们可能在导入时未被带入，或在恢复备份时丢失。请在“图像”中添加，然后重新示教。`,
+  GATE_MORE_FALSE_CALLS: (p) =>
+    `它会拦下 ${p.good} 张良品图像中的 ${p.count} 张，而当前版本只拦下其中 ${p.before} 张。`,
+  GATE_THRESHOLDS_STALE: (p) =>
+    `其阈值是为模型 ${p.active} 设置的，而 ${p.model} 的评分尺度不同，不良品可能因此通过。请为此草稿选择阈值，或重新示教该产品。`,
+  GATE_REGION_PARTLY_SEEN: (p) =>
+    `模型 ${p.model} 将只能看到方框 ${p.region} 中间的 ${p.percent} %，其余部分的缺陷会被放过。请按模型输入的形状绘制方框，或改用不裁剪的模型版本。`,
   GATE_LEARNED_TEST_IMAGES: (p) =>
     `其模型学习过的 ${p.count} 张图像现已保留用于测试。请重新示教该产品。`,
   GATE_LEARNED_OUTLIERS: (p) =>

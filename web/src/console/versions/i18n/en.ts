@@ -136,6 +136,9 @@ export const en = {
     onlyAdmin: 'Only an admin can override the release rule.',
     acceptImages: 'Accept these images…',
     acceptImage: (name: string) => `I accept: ${name}`,
+    acceptObjections: 'Accept the objections…',
+    acceptObjection: 'I accept this',
+    consentHint: 'Your consent holds for this release only, and the audit log records it.',
     acceptAction: 'Accept and release',
     acceptHint:
       'The images stay bad. Your consent holds for this release only, and the audit log records it.',
