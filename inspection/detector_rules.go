@@ -51,8 +51,9 @@ type Scene interface {
 
 // Foreground is what stands out from the background of a Scene. All coordinates are in pixels of the frame.
 type Foreground interface {
-	// Measure returns Object.GreyLevel and Object.Silhouette for the object in a box.
-	Measure(Box) (greyLevel, silhouette float64)
+	// Measure returns Object.GreyLevel and Object.Silhouette for the object in a box, and whether that object reaches the
+	// border of the scene.
+	Measure(Box) (greyLevel, silhouette float64, isCut bool)
 	// Between returns what stands out between the boxes, the largest first.
 	Between(boxes []Box) []Object
 }
@@ -66,11 +67,22 @@ func (c *evaluation) foreground(output Observation) Foreground {
 	return nil
 }
 
-// measure gives an object the measures that its pixels show. An object that may be cut gets none, because its box may
-// contain mostly background. The foreground may be nil.
-func (o *Object) measure(f Foreground) {
-	if f != nil && !o.AtBorder && !o.MayBeCut {
-		o.GreyLevel, o.Silhouette = f.Measure(o.Box)
+// measure gives an object the measures that its pixels show. The foreground may be nil.
+//
+// An object that may be cut gets none, because its box may contain mostly background. On a plain background, the pixels
+// say whether it is cut. That matters for a broken part, whose box reaches further than the part does.
+func (c *evaluation) measure(o *Object, f Foreground) {
+	if f == nil {
+		return
+	}
+	grey, silhouette, isCut := f.Measure(o.Box)
+	isNearBorder := o.AtBorder || o.MayBeCut
+	switch isPlain := c.tool.Objects.Background.ForeignContrast > 0; {
+	case isPlain && !(isNearBorder && isCut):
+		o.GreyLevel = grey
+		o.Silhouette = silhouette
+	case !isNearBorder:
+		o.GreyLevel = grey
 	}
 }
 
@@ -114,11 +126,11 @@ func (c *evaluation) measurePart(d Defect, output Observation, f Foreground) det
 	rules := c.tool.Objects
 	o := &p.object
 	o.markBorder(c.searchedArea(), c.facts, output.InputPixel, rules.IgnoreBorder, rules.MaxLengthPx)
-	o.measure(f)
+	c.measure(o, f)
 	if d.TemplateBox != nil { // The box in the frame grows when a located part turns.
 		o.Box = *d.TemplateBox
 	}
-	ranges := rules.rangesOf(d.Class)
+	ranges := rules.RangesOf(d.Class)
 	// A box may end a few pixels before the border that cuts its object. The object's size then gives it away.
 	if v := ranges.FaultOf(Object{Box: o.Box}); o.MayBeCut && v != nil && v.Fault() == ClassBelowLimit {
 		o.Ignored = true
@@ -129,8 +141,8 @@ func (c *evaluation) measurePart(d Defect, output Observation, f Foreground) det
 	return p
 }
 
-// rangesOf returns the ranges for one of the detector's classes. They limit nothing if the class has none.
-func (r DetectorRules) rangesOf(class string) ObjectRanges {
+// RangesOf returns the ranges for one of the detector's classes. They limit nothing if the class has none.
+func (r DetectorRules) RangesOf(class string) ObjectRanges {
 	for _, name := range []string{class, ""} {
 		if at := slices.IndexFunc(r.Ranges, func(e ObjectRanges) bool { return e.Label == name }); at >= 0 {
 			return r.Ranges[at]

@@ -21,11 +21,12 @@ func (drawnScene) Colour() [3]int { return [3]int{} }
 
 func (s drawnScene) Subtract(inspection.Background) inspection.Foreground { return s }
 
-func (s drawnScene) Measure(b inspection.Box) (greyLevel, silhouette float64) {
+func (s drawnScene) Measure(b inspection.Box) (greyLevel, silhouette float64, isCut bool) {
+	isCut = b.X2 > 390 || b.Y1 < 10
 	if grey, differs := s.greys[b]; differs {
-		return grey, 1000
+		return grey, 1000, isCut
 	}
-	return 100, 1000
+	return 100, 1000, isCut
 }
 
 func (s drawnScene) Between(boxes []inspection.Box) []inspection.Object {
@@ -93,6 +94,7 @@ func TestCountDoubtsWhatItDoesNotKnow(t *testing.T) {
 		"a dark part":            {"", burnt, whole, "REVIEW [below_limit object_grey_level]"},
 		"ranges switched off":    {"ignore_ranges: true,", burnt, small, "PASS []"},
 		"a part that is cut":     {"", drawnScene{}, capAt(380, 60, 20, 0.9), "PASS []"},
+		"only its box is cut":    {"", drawnScene{}, capAt(0, 60, 20, 0.9), "REVIEW [below_limit object_area]"},
 		"a large part, cut":      {"", drawnScene{}, capAt(340, 60, 60, 0.9), "REVIEW [above_limit object_area]"},
 		"a foreign object":       {"", blob(300, 20, 100), whole, "REVIEW [unknown_object]"},
 		"foreign switched off":   {"ignore_foreign: true,", blob(300, 20, 100), whole, "PASS []"},

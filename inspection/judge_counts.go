@@ -42,6 +42,12 @@ func (t Tool) countingRule(class string) ClassRule {
 	return rule
 }
 
+// Counts reports whether the score of d suffices for a count, wherever d lies.
+func (t Tool) Counts(d Defect) bool {
+	rule := t.countingRule(d.Class)
+	return (rule.Expect != nil || rule.Ignore && t.Detector.LearnsParts()) && reaches(d.Score, rule.PresentAt)
+}
+
 // isPresent reports whether the detector is sure of a box that lies where objects count.
 func (c *evaluation) isPresent(d Defect) bool {
 	rule := c.tool.countingRule(d.Class)

@@ -80,7 +80,7 @@ type Object struct {
 	// if the finder does not measure it.
 	GreyLevel float64
 	// Silhouette is the area of the convex hull of what stands out within a taught detector's box, in square px. It is 0
-	// for other finders.
+	// for other finders, and if the background is not plain.
 	Silhouette float64
 	// Touches is true if the finder has separated the object from a neighbour that it touches.
 	Touches bool
@@ -162,17 +162,17 @@ func (r *Recipe) ObjectsOf(g Region, o Observation) (objects []Object) {
 	}
 	tool := r.Tools[finder.Tool]
 	var foreground Foreground
+	c := &evaluation{recipe: r, tool: tool, region: &finder, view: o.View, facts: o.Facts, scale: r.Scale(o.View)}
 	if checker, finds := tool.Checker.(Finder); finds {
 		objects = slices.Clone(checker.Objects(output.Output))
 	} else {
-		c := &evaluation{recipe: r, tool: tool, region: &finder, view: o.View, facts: o.Facts, scale: r.Scale(o.View)}
 		objects = c.detectedObjects(g.Each, output)
 		foreground = c.foreground(output)
 		finder = c.searchedArea()
 	}
 	for i := range objects {
 		objects[i].markBorder(finder, o.Facts, output.InputPixel, g.Each.IgnoreBorder, g.Each.MaxLengthPx)
-		objects[i].measure(foreground)
+		c.measure(&objects[i], foreground)
 	}
 	sortIntoRows(objects)
 	return objects

@@ -109,12 +109,15 @@ func (r ObjectRanges) FaultOf(o Object) *Value {
 		v := o.Measure(m)
 		v.Min, v.Max = &limits.Min, &limits.Max
 		// An object that the border may have cut is often too small, but it is never too large.
-		if fault := v.Fault(); fault == ClassAboveLimit || fault != "" && !o.MayBeCut && !o.AtBorder {
+		if fault := v.Fault(); fault == ClassAboveLimit || fault != "" && o.IsWhole() {
 			return &v
 		}
 	}
 	return nil
 }
+
+// IsWhole reports whether no border cuts the object. Only a whole object has a silhouette, even if its box is cut.
+func (o Object) IsWhole() bool { return !o.AtBorder && !o.MayBeCut || o.Silhouette > 0 }
 
 // callOutOfRange reports defect d for an object whose measure v is outside its range.
 func (c *evaluation) callOutOfRange(d Defect, v Value) {

@@ -26,21 +26,7 @@ func SetObjectKey(text []byte, region, key string, numbers ...float64) ([]byte, 
 
 // SetObjectRanges is like SetObjectKey for the key "ranges", whose whole value it replaces.
 func SetObjectRanges(text []byte, region string, all []inspection.ObjectRanges) ([]byte, error) {
-	var entries []string
-	for _, r := range all {
-		var keys []string
-		if r.Class != 0 {
-			keys = append(keys, "number: "+strconv.Itoa(r.Class))
-		}
-		for _, measure := range inspection.ObjectMeasures() {
-			if limits, isLimited := r.Limits[measure]; isLimited {
-				ends := formatNumbers([]float64{limits.Min, limits.Max})
-				keys = append(keys, fmt.Sprintf("%s: [%s, %s]", rangeKeyOf[measure].name, ends[0], ends[1]))
-			}
-		}
-		entries = append(entries, "{"+strings.Join(keys, ", ")+"}")
-	}
-	return setScalars(text, []string{"regions", region, "each", "ranges"}, "["+strings.Join(entries, ", ")+"]")
+	return setScalars(text, []string{"regions", region, "each", "ranges"}, formatRanges(all))
 }
 
 func formatNumbers(numbers []float64) (written []string) {

@@ -66,6 +66,9 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		NewObjectFinder: func(ctx context.Context, r *inspection.Recipe, region string) (teach.ObjectFinder, error) {
 			return inference.NewObjectFinder(ctx, n.engine, r, region)
 		},
+		NewObserver: func(ctx context.Context, r *inspection.Recipe) (teach.Observer, error) {
+			return inference.NewObserver(ctx, n.engine, r)
+		},
 	})
 	trials := editor.New(editor.Deps{
 		Node:        n.cfg.Name(),

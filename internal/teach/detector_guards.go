@@ -46,17 +46,40 @@ func fitGuards(
 	if good := slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return s.isBad }); len(good) > 0 {
 		all = good
 	}
-	rules := r.Tool(tool).Objects
 	background := inspection.Background{Colour: usualColour(all)}
-	if keepsColour && rules.Background != nil {
-		background.Colour = rules.Background.Colour
+	if old := r.Tool(tool).Objects.Background; keepsColour && old != nil {
+		background.Colour = old.Colour
+	}
+	// Objects are measured differently on a plain background, so the ranges are fitted again if it is not plain.
+	background.ForeignContrast = inspection.MaxForeignContrast
+	rules, areas := fitRanges(r, tool, background, all, confused)
+	background = fitForeign(background.Colour, areas, func(tried inspection.Background) bool {
+		trial := rules
+		trial.Background = &tried
+		trial.IgnoreForeign = false
+		trying := r.WithDetectorRules(tool, trial)
+		return !slices.ContainsFunc(all, func(one sighting) bool { return len(one.survey(trying).Foreign) > 0 })
+	})
+	if background.ForeignContrast == 0 {
+		rules, _ = fitRanges(r, tool, background, all, confused)
 	}
 	rules.Background = &background
-	rules.Ranges = nil
+	return rules
+}
 
-	measuring := r.WithDetectorRules(tool, rules)
+// fitRanges returns the tool's rules with the ranges that a count's objects have against a background. It also returns
+// the areas of the detector's boxes.
+func fitRanges(
+	r *inspection.Recipe, tool string, background inspection.Background, all []sighting, confused [][2]string,
+) (rules inspection.DetectorRules, areas []float64) {
+	rules = r.Tool(tool).Objects
+	measuring := r.WithDetectorRules(tool, inspection.DetectorRules{
+		Background:    &background,
+		IgnoreBorder:  rules.IgnoreBorder,
+		MaxLengthPx:   rules.MaxLengthPx,
+		IgnoreForeign: true,
+	})
 	var objects []seenObject
-	var areas []float64
 	longest := 0.0
 	for _, one := range all {
 		s := one.survey(measuring)
@@ -72,14 +95,7 @@ func fitGuards(
 		rules.Ranges = rangesByClass(objects, confused)
 		rules.MaxLengthPx = max(math.Ceil(sizeRoom*longest), 1)
 	}
-	background = fitForeign(background, areas, func(tried inspection.Background) bool {
-		trial := rules
-		trial.Background = &tried
-		trial.IgnoreForeign = false
-		trying := r.WithDetectorRules(tool, trial)
-		return !slices.ContainsFunc(all, func(one sighting) bool { return len(one.survey(trying).Foreign) > 0 })
-	})
-	return rules
+	return rules, areas
 }
 
 // usualColour returns the median colour of the images' backgrounds.
@@ -94,13 +110,12 @@ func usualColour(all []sighting) [3]int {
 // fitForeign returns the background with the strictest limits for foreign objects that are safely above the texture, the
 // shadows and the dust of the images. The areas are those of the detector's boxes. The function isQuiet reports whether
 // all images pass. If the limits would be too wide to be of use, Background.ForeignContrast is 0.
-func fitForeign(
-	b inspection.Background,
+func fitForeign(colour [3]int,
 	areas []float64,
 	isQuiet func(inspection.Background) bool,
 ) inspection.Background {
 	const margin, leastContrast, mostContrast, step = 1.5, 30, 90, 1.25
-	b.MaxDustPx = 1
+	b := inspection.Background{Colour: colour, MaxDustPx: 1}
 	if len(areas) == 0 {
 		return b
 	}
@@ -139,9 +154,48 @@ func rangesByClass(objects []seenObject, confused [][2]string) (all []inspection
 		}
 	}
 	for _, class := range slices.Sorted(maps.Keys(byClass)) {
-		if limits := provenLimits(byClass[class], inspection.ObjectMeasures()...); len(limits) > 0 {
+		limits := provenLimits(byClass[class], inspection.ObjectMeasures()...)
+		widenForCount(limits, byClass[class])
+		if len(limits) > 0 {
 			all = append(all, inspection.ObjectRanges{Label: class, Limits: limits})
 		}
 	}
 	return all
+}
+
+// widenForCount widens or removes the ranges that a count cannot trust. It is taught from far fewer objects than a check
+// of each object is, and from the very images that its detector has learned.
+func widenForCount(limits map[inspection.ObjectMeasure]inspection.Range, objects []seenObject) {
+	// With fewer images than this, the leave-one-out test says little about how parts and light vary.
+	const enoughImages = 3
+	images := map[int]bool{}
+	var shapes []float64
+	for _, o := range objects {
+		images[o.image] = true
+		if o.IsWhole() {
+			shapes = append(shapes, o.Box.W()/o.Box.H())
+		}
+	}
+	isFew := len(images) < enoughImages
+	isPlain := slices.ContainsFunc(objects, func(o seenObject) bool { return o.Silhouette > 0 })
+	if isFew && !isPlain {
+		clear(limits)
+	}
+	if _, hasOneSize := limits[inspection.MeasureLength]; !hasOneSize {
+		delete(limits, inspection.MeasureSilhouette)
+		delete(limits, inspection.MeasureArea)
+	}
+	// The area of a box changes when its part turns, which shows in the box's shape.
+	if isFew || len(shapes) == 0 || slices.Max(shapes) > sizeRoom*slices.Min(shapes) {
+		delete(limits, inspection.MeasureArea)
+	}
+	for m, r := range limits {
+		if m == inspection.MeasureArea || m == inspection.MeasureGreyLevel && isFew {
+			r = inspection.Range{Min: math.Floor(r.Min / sizeRoom), Max: math.Ceil(r.Max * sizeRoom)}
+		}
+		if m == inspection.MeasureGreyLevel {
+			r.Max = min(r.Max, math.MaxUint8)
+		}
+		limits[m] = r
+	}
 }

@@ -45,7 +45,7 @@ func (s sighting) scene() inspection.Scene {
 // surveyed chooses the images on which a detector's guards are tried.
 type surveyed struct{ detector }
 
-// chooseImages takes the images that the detector learns, and the newest good images of the product's other checks. The
+// chooseImages takes the images that the detector learns, and the newest good or sorted images of the other checks. The
 // oldest image comes first.
 func (k surveyed) chooseImages(
 	r *inspection.Recipe,
@@ -58,8 +58,8 @@ func (k surveyed) chooseImages(
 		slices.SortedStableFunc(slices.Values(candidates), byAge),
 		func(it inspection.TestItem) bool {
 			isWhole := it.Image.State == inspection.ImageKept && it.Image.Format != inspection.FormatReduced
-			return !isWhole || it.PartLabels != nil || it.Kind.Truth() != inspection.TruthGood ||
-				req.choice.exclusion(it) != ""
+			isGood := it.Kind.Truth() == inspection.TruthGood && req.choice.exclusion(it) == ""
+			return !isWhole || it.PartLabels != nil || !isGood && len(it.Classes) == 0
 		},
 	)
 	chosen = append(chosen, good[max(len(good)-maxGoodSurveyed, 0):]...)
@@ -79,9 +79,11 @@ func (s *Service) survey(
 	if err != nil {
 		return nil, err
 	}
-	if items, _, err = req.restrict(items); err != nil {
-		return nil, err
-	}
+	// A request for a check of the objects names only that check's images, and the finder's own images must pass too.
+	isOwn := req.Name == r.Tool(tool).Model.Name
+	items = slices.DeleteFunc(slices.Clone(items), func(it inspection.TestItem) bool {
+		return len(req.Only) > 0 && !slices.Contains(req.Only, it.ID) && (isOwn || it.PartLabels == nil)
+	})
 	version := r.Tool(tool).Model
 	for _, v := range req.Versions {
 		if r.Tool(tool).Model == (inspection.ModelSelector{Name: v.Name}) {

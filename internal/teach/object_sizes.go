@@ -96,7 +96,7 @@ func provenLimits(all []seenObject, unsure ...inspection.ObjectMeasure) map[insp
 // limitsWithCut is like limitsOf, but an object that the border may have cut only raises the upper limits.
 func limitsWithCut(all []inspection.Object) map[inspection.ObjectMeasure]inspection.Range {
 	limits := limitsOf(
-		slices.DeleteFunc(slices.Clone(all), func(o inspection.Object) bool { return o.AtBorder || o.MayBeCut }),
+		slices.DeleteFunc(slices.Clone(all), func(o inspection.Object) bool { return !o.IsWhole() }),
 	)
 	widest := limitsOf(all)
 	for m, r := range limits {
@@ -136,9 +136,9 @@ func limitsOf(good []inspection.Object) map[inspection.ObjectMeasure]inspection.
 			if len(good[0].Outline) == 0 && high > turningSpread*low {
 				r.Min = 0
 			}
-		case inspection.MeasureSilhouette: // The box limits a silhouette upwards, so the upper limit is that of the box.
+		case inspection.MeasureSilhouette: // Only the box's length limits a silhouette upwards.
 			r.Min = math.Floor(low / silhouetteRoom)
-			r.Max = limits[inspection.MeasureArea].Max
+			r.Max = math.Ceil(math.Pow(limits[inspection.MeasureLength].Max, 2))
 		case inspection.MeasureSolidity:
 			room := max(leastSolidityRoom, (high-low)/2)
 			r = inspection.Range{

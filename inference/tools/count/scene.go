@@ -57,12 +57,14 @@ func (s *fittedScene) Subtract(b inspection.Background) inspection.Foreground {
 	f.finder.foreignContrast = b.ForeignContrast
 	f.m.subtract(b.Colour)
 	f.smooth = boxFilter(f.m.either)
+	f.border = f.m.border()
 	return f
 }
 
 type foreground struct {
 	m       *contrastMap
 	smooth  *image.Gray
+	border  vision.Region
 	finder  finder
 	toCells func(inspection.Point) inspection.Point
 }
@@ -76,11 +78,11 @@ func (f foreground) cellsIn(b inspection.Box, growth float64) (cells vision.Regi
 
 // Measure implements inspection.Foreground. The object consists of the cells that have a good share of the highest
 // contrast in its box, so it needs no stated threshold. The mean is steadier than the median for a part with two tones.
-func (f foreground) Measure(b inspection.Box) (greyLevel, silhouette float64) {
+func (f foreground) Measure(b inspection.Box) (greyLevel, silhouette float64, isCut bool) {
 	const highest, share = 0.95, 0.4
 	box := f.cellsIn(b, 0)
 	if len(box) == 0 {
-		return 0, 0
+		return 0, 0, true
 	}
 	least := share * float64(box.Histogram(f.smooth).Quantile(highest))
 	material := box.Select(f.smooth, func(v uint8) bool { return float64(v) >= least })
@@ -91,7 +93,7 @@ func (f foreground) Measure(b inspection.Box) (greyLevel, silhouette float64) {
 		sum += float64(grey) * cells
 		n += cells
 	}
-	return f.m.relit(uint8(math.Round(sum/n)), material.Centroid(1)), silhouette
+	return f.m.relit(uint8(math.Round(sum/n)), material.Centroid(1)), silhouette, overlap(material, f.border)
 }
 
 // Between implements inspection.Foreground.

@@ -94,6 +94,7 @@ export const en = (part: string) => ({
   valueNames: {
     objects: 'Objects',
     failed_objects: 'Objects that did not pass',
+    total_objects: 'Objects in total',
     ignored_objects: 'Objects ignored at the border',
     class: 'Class',
     class_number: 'Class number',
@@ -125,6 +126,7 @@ export const en = (part: string) => ({
     object_area: 'Area of the object',
     object_length: 'Length of the object',
     object_solidity: 'Solidity of the object',
+    object_silhouette: 'Silhouette of the object',
     object_grey_level: 'Grey level of the object',
     smallest_area: 'Smallest object',
     smallest_net_area: 'Smallest object without its holes',
@@ -161,6 +163,7 @@ export const en = (part: string) => ({
     edge_gap: 'Gap in the edge',
     object_at_border: 'Object at the border',
     ambiguous_object: 'Object with two classes',
+    total_objects: 'Objects in total',
     unknown_object: 'Unknown object',
     code_unread: 'Unreadable code',
     code_ambiguous: 'Two different codes',

@@ -86,6 +86,7 @@ export const zh = (part: string): Texts => ({
   valueNames: {
     objects: '物体数',
     failed_objects: '未通过的物体数',
+    total_objects: '物体总数',
     ignored_objects: '在边缘被忽略的物体数',
     class: '类别',
     class_number: '类别编号',
@@ -117,6 +118,7 @@ export const zh = (part: string): Texts => ({
     object_area: '物体面积',
     object_length: '物体长度',
     object_solidity: '物体密实度',
+    object_silhouette: '物体轮廓面积',
     object_grey_level: '物体灰度',
     smallest_area: '最小物体',
     smallest_net_area: '最小物体（不含孔）',
@@ -153,6 +155,7 @@ export const zh = (part: string): Texts => ({
     edge_gap: '边缘不连续',
     object_at_border: '物体位于边缘',
     ambiguous_object: '物体有两个类别',
+    total_objects: '物体总数',
     unknown_object: '不明物体',
     code_unread: '无法读码',
     code_ambiguous: '有两个不同的码',

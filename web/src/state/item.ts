@@ -285,8 +285,7 @@ function classEvidenceOf(defect: wire.Defect, judgement: wire.Judgement) {
 export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
   !defect.count &&
   !defect.value &&
-  defect.class !== 'object_at_border' &&
-  defect.class !== 'ambiguous_object' &&
+  !/^(object_at_border|ambiguous_object|unknown_object|more_defects)$/.test(defect.class) &&
   !classEvidenceOf(defect, judgement) &&
   !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
 

@@ -19,7 +19,7 @@ export const commonClasses = ['scratch', 'dent', 'crack', 'stain'] as const
 
 /** The classes that a rule calls, and no person. */
 const isBuiltIn = (name: string) =>
-  /^(missing|surplus|unsure|wrong_class|no_class|object_at_border|ambiguous_object|edge_not_found|(below|above)_limit|code_.*)$/.test(
+  /^(missing|surplus|unsure|wrong_class|no_class|object_at_border|(ambiguous|unknown)_object|edge_not_found|(below|above)_limit|code_.*)$/.test(
     name,
   )
 

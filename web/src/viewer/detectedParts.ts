@@ -10,7 +10,8 @@ export function detectedParts({ defects, regions }: Judgement, finders: string[]
   const isCounted = (region: string, name: string) =>
     regions.some(
       (it) =>
-        (!region || it.name === region) && it.values.some((v) => v.name === `objects_${name}`),
+        (!region || it.name === region) &&
+        it.values.some((v) => [`objects_${name}`, 'total_objects'].includes(v.name)),
     )
   return defects
     .filter((it) => it.box && !it.called && it.score >= doubtfulScore)

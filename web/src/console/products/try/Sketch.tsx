@@ -69,10 +69,13 @@ export function Sketch(props: { response: TryImageResponse; viewport: Viewport; 
   const { response, viewport, idle } = props
   const { t, language } = useApp()
   const { judgement, sketches } = response
-  // A failed value and a rejected object have marks of their own.
-  const marked = judgement.defects.filter(
-    (d) => d.called && d.box && !d.value && d.class !== 'unknown_object',
-  )
+  // A failed value and a rejected object have marks of their own, unless a detector has reported them.
+  const hasOwnMark = (d: Defect) =>
+    d.value
+      ? d.object > 0 || !d.value.name.startsWith('object_')
+      : d.class === 'unknown_object' &&
+        judgement.regions.some(({ name, model }) => name === d.region && !model?.name)
+  const marked = judgement.defects.filter((d) => d.called && d.box && !hasOwnMark(d))
   const objects = judgement.regions.flatMap(({ name, objects: own }) =>
     own.map((it) => ({ ...it, region: name })),
   )
