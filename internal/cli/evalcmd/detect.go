@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/internal/teach/eval/chart"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -16,18 +17,22 @@ import (
 type detectionMetrics struct {
 	reports  []eval.Report
 	minScore float64 // minScore is the score below which detections are ignored.
+	// counts is nil unless the recipe counts objects.
+	counts *countMetrics
 }
 
 func evalDetection(ctx context.Context, a *cli.App, rec *recordedSet, run *evalRun, o evalOptions) (metrics, error) {
 	var detections []eval.Detection
+	f := detectionMetrics{minScore: o.reportAt, counts: newCountMetrics(run.rules, run.set.Truths)}
 	err := eachResult(ctx, a, rec, run, func(image int, _ *assayv1.Result, j *assayv1.Judgement) error {
-		detections = append(detections, candidates(j, image, o.reportAt)...)
+		boxes := candidates(run.rules, j, image, o.reportAt)
+		detections = append(detections, boxes...)
+		f.counts.add(image, boxes, j)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	f := detectionMetrics{minScore: o.reportAt}
 	for _, iou := range o.ious {
 		report, err := eval.Evaluate(run.set.Classes, run.set.Truths, detections, iou)
 		if err != nil {
@@ -38,23 +43,17 @@ func evalDetection(ctx context.Context, a *cli.App, rec *recordedSet, run *evalR
 	return f, nil
 }
 
-func candidates(j *assayv1.Judgement, image int, minScore float64) []eval.Detection {
+// candidates returns the model's boxes. The defects that a rule has added, such as a wrong count, are none. A box of a
+// counted class is called if it is counted.
+func candidates(r *inspection.Recipe, j *assayv1.Judgement, image int, minScore float64) []eval.Detection {
 	var out []eval.Detection
-	for _, d := range j.GetDefects() {
-		b := d.GetBox()
-		if d.GetScore() >= minScore {
-			out = append(out, eval.Detection{
-				Image:  image,
-				Class:  d.GetClass(),
-				Score:  d.GetScore(),
-				Called: d.GetCalled() && d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
-				Box: inspection.Box{
-					X1: b.GetX1(),
-					Y1: b.GetY1(),
-					X2: b.GetX2(),
-					Y2: b.GetY2(),
-				},
-			})
+	for _, d := range proto.MapSlice(j.GetDefects(), proto.ToDefect) {
+		if d.Score >= minScore && r.IsScored(d) {
+			isCalled := d.Called && d.Verdict == inspection.Fail || r.Tool(d.Tool).Counts(d)
+			out = append(
+				out,
+				eval.Detection{Image: image, Class: d.Class, Score: d.Score, Called: isCalled, Box: d.Box},
+			)
 		}
 	}
 	return out
@@ -87,12 +86,24 @@ func (f detectionMetrics) print(a *cli.App) error {
 	})
 	fmt.Fprintf(
 		a.Out,
-		"Precision, recall and F are at the recipe's reject_at, with an overlap above %g. "+
+		"Precision, recall and F are at the recipe's %s, with an overlap above %g. "+
 			"AP counts candidates from a score of %g on.\n",
+		f.threshold(),
 		first.IoU,
 		f.minScore,
 	)
+	if f.counts != nil {
+		fmt.Fprintln(a.Out, f.counts)
+	}
 	return err
+}
+
+// threshold names the key from whose score a box counts for precision and recall.
+func (f detectionMetrics) threshold() string {
+	if f.counts != nil {
+		return "present_at"
+	}
+	return "reject_at"
 }
 
 // classMetricsJSON is the JSON form of the detection metrics for one class, or for all classes together.
@@ -136,12 +147,16 @@ func (f detectionMetrics) json() map[string]any {
 	}
 	// Most evaluations use a single IoU threshold, so for convenience copy the first threshold's results to the top
 	// level.
-	return map[string]any{
+	out := map[string]any{
 		"iou":     all[0]["iou"],
 		"classes": all[0]["classes"],
 		"all":     all[0]["all"],
 		"ious":    all,
 	}
+	if f.counts != nil {
+		out["counts"] = f.counts
+	}
+	return out
 }
 
 func (f detectionMetrics) plot(w io.Writer, title string) error {
@@ -163,8 +178,8 @@ func (f detectionMetrics) plot(w io.Writer, title string) error {
 	}
 	return chart.Curves(
 		w,
-		fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's reject_at",
-			title, cli.FormatPercent(first.MeanAP), first.IoU),
+		fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's %s",
+			title, cli.FormatPercent(first.MeanAP), first.IoU, f.threshold()),
 		"recall",
 		"precision",
 		lines,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -51,6 +52,8 @@ func Command(a *cli.App) *cobra.Command {
 			"  detect    A COCO JSON file. Reports average precision per class at each --iou, and precision,\n" +
 			"            recall and F at the recipe's reject_at. File names are relative to the set's folder.\n" +
 			"            An image may name its template in \"reference\". Skipped entries are reported.\n" +
+			"            For a count, the figures are at present_at, and the images with right counts are\n" +
+			"            reported too.\n" +
 			"            The set may also be a folder or a ZIP file with any export that assay teach reads. If\n" +
 			"            it has a subset for testing, only that subset is evaluated.\n" +
 			"  classify  One folder per class, named as the model's labels. Reports accuracy, macro F1,\n" +
@@ -130,6 +133,7 @@ type evalRun struct {
 	minScore float64  // minScore is the lowest score that the recipe records (its report_at setting).
 	model    *assayv1.ModelRef
 	recipe   *assayv1.RecipeRef
+	rules    *inspection.Recipe // rules is the parsed recipe. It is set only for a detection set.
 	// profile is the model's measured throughput, or nil if the node could not supply it.
 	profile *assayv1.ProfileModelResponse
 	summary *cli.Summary
@@ -236,19 +240,22 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 func checkRecipe(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
-	recipe := o.camera.Recipe
-	resp, err := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: recipe})
+	name := o.camera.Recipe
+	resp, err := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: name})
 	if err != nil {
-		return a.WrapError("get recipe "+recipe, err)
+		return a.WrapError("get recipe "+name, err)
 	}
 	r := resp.GetRecipe()
 	if !r.GetReady() {
-		return fmt.Errorf("recipe %s cannot judge: %s", recipe, r.GetMessage())
+		return fmt.Errorf("recipe %s cannot judge: %s", name, r.GetMessage())
 	}
 	run.model = r.GetModel()
 	run.recipe = r.GetRef()
 	run.minScore = r.GetReportAt()
-	return nil
+	if run.set.Task == eval.Detect {
+		run.rules, err = recipe.ParseRules(name, []byte(resp.GetYaml()))
+	}
+	return err
 }
 
 // checkReportAt returns an error if --report-at is below the recipe's report_at. The node discards detections below the
