@@ -47,7 +47,7 @@ type check struct {
 	request replay.Request
 	budget  time.Duration // budget is the time that the draft's recipe allows for one frame.
 	// ownRead caches the replay of the recipe's own test set, which is collected from dispositions. It is zero until
-	// the method `rule` or replayOwn sets it.
+	// the method `rule` or requireSameClasses sets it.
 	ownRead replay.Replay
 	done    []replay.Replay // the recipe's completed replays, newest first
 }
@@ -180,14 +180,6 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 		return err
 	}
 	return c.confirmedDefects(ctx, own, items, e.Rule)
-}
-
-// replayOwn returns the report on all images of the recipe's own test set. See the method `report` for when it is nil.
-func (c *check) replayOwn(ctx context.Context, own testset.Set) (_ replay.Replay, err error) {
-	if c.ownRead.Report == nil {
-		c.ownRead, err = c.report(ctx, own, "", passesDefects)
-	}
-	return c.ownRead, err
 }
 
 // requireValidLabels blocks a draft whose model has learned an image with a label that no longer holds. A replay cannot
@@ -384,13 +376,28 @@ func (c *check) newlyRefused(ctx context.Context, r replay.Replay) (n int, _ err
 	return n, nil
 }
 
-// report replays a test set with the draft, or reuses an earlier replay that is still up to date. If `only` is set, it
+// report is like findOrRun, but also bases the gate's result on the report.
+func (c *check) report(
+	ctx context.Context,
+	set testset.Set,
+	only inspection.Truth,
+	k kind,
+) (replay.Replay, error) {
+	r, err := c.findOrRun(ctx, set, only, k)
+	if err == nil && r.Report != nil && !slices.Contains(c.reports, r.ID) {
+		c.reports = append(c.reports, r.ID)
+		c.requireSpeed(r)
+	}
+	return r, err
+}
+
+// findOrRun replays a test set with the draft, or reuses an earlier replay that is still up to date. If `only` is set, it
 // is enough to replay the images with that label.
 //
 // Even without an error, r.Report is nil in two cases:
 //   - The replay could not be completed. This is recorded as an objection of kind k.
 //   - This is a dry run, and there is no replay to reuse. The set is added to c.pending.
-func (c *check) report(
+func (c *check) findOrRun(
 	ctx context.Context,
 	set testset.Set,
 	only inspection.Truth,
@@ -430,10 +437,6 @@ func (c *check) report(
 			return r, err
 		}
 		c.done = slices.Insert(c.done, 0, r)
-	}
-	if !slices.Contains(c.reports, r.ID) {
-		c.reports = append(c.reports, r.ID)
-		c.requireSpeed(r)
 	}
 	return r, nil
 }

@@ -40,15 +40,17 @@ func (c *check) requireSameClasses(
 	e draft.Effect,
 	own testset.Set,
 	items []inspection.TestItem,
-) error {
+) (err error) {
 	labels := labelledClasses(e, items)
 	if len(labels) == 0 {
 		return nil
 	}
-	r, err := c.replayOwn(ctx, own)
-	if err != nil || r.Report == nil {
-		return err
+	if c.ownRead.Report == nil {
+		if c.ownRead, err = c.report(ctx, own, "", passesDefects); err != nil || c.ownRead.Report == nil {
+			return err
+		}
 	}
+	r := c.ownRead
 	var changed, gone []string
 	unjudged := 0
 	for im, err := range c.replays.Images(ctx, r.ID) {

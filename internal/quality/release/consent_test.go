@@ -52,6 +52,16 @@ func TestGateObjectsToRisingFalseCalls(t *testing.T) {
 	}
 }
 
+func TestGoodImagesAloneAreNoReportOnDefects(t *testing.T) {
+	for defects, wantReports := range map[int]int{0: 0, 3: 1} {
+		p := &plant{sets: map[string]outcome{"cups": {defects: defects, compared: times(3, "PP")}}}
+		result, err := p.check(t, nil, bob, draft.ReleaseRequest{})
+		if err != nil || len(result.Reports) != wantReports || len(p.replays) != 1 {
+			t.Errorf("%d defects: got %+v, %v after %d replays, want one replay", defects, result, err, len(p.replays))
+		}
+	}
+}
+
 func TestEngineerAcceptsEachObjectionOnItsOwn(t *testing.T) {
 	texts := map[string]string{
 		"false-calls":      "would raise the false calls",

@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/tally"
@@ -31,7 +32,8 @@ func (c *check) limitFalseCalls(
 	if !canRaiseFalseCalls(e, own) {
 		return nil
 	}
-	r, err := c.replayOwn(ctx, own)
+	// The result cites this replay only in an objection, because good images say nothing about the defects that are found.
+	r, err := c.findOrRun(ctx, own, "", passesDefects)
 	if err != nil || r.Report == nil {
 		return err
 	}
@@ -54,6 +56,9 @@ func (c *check) limitFalseCalls(
 			before.FalseCalls, after.FalseCalls, after.Good).
 			With("before", before.FalseCalls).
 			With("good", after.Good)
+		if !slices.Contains(c.reports, r.ID) {
+			c.reports = append(c.reports, r.ID)
+		}
 		c.objectUnlessAccepted(draft.ObjectionMoreFalseCalls, evidence{r, after.FalseCalls}, p)
 	}
 	return nil
