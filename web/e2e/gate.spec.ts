@@ -102,6 +102,29 @@ test('a blind draft whose bad images fail only for their code is refused', async
   await review.dialog.getByLabel('Reason').fill('A code')
   await review.dialog.getByRole('button', { name: 'Release' }).click()
   await expect(page.getByRole('main')).toContainText('It would miss 2 bad images', long)
-  await expect(review.button('Accept these images…')).toBeVisible()
+  await expect(review.button('Accept the objections…')).toBeVisible()
   expect(await node.cli(['drafts'])).toContain(draft)
+})
+
+test('an engineer accepts rising false calls on their own, with a reason', async ({
+  node,
+  page,
+  review,
+}) => {
+  await createLamp(node)
+  const draft = await saveDraft(node, brightness(130, 150), brightness(10, 250))
+  await node.cli(['replay', draft])
+  await review.open(node, { hash: `products/lamp/revisions?draft=${draft}` })
+  await expect(page.getByRole('main')).toContainText('It would stop 3 of 3 good images', long)
+  await review.button('Accept the objections…').click()
+  const { dialog } = review
+  await expect(dialog).toContainText('false calls 0 → 3 of 3', long)
+  await dialog.getByLabel('Reason').fill('The new lamps are brighter')
+  await dialog.getByLabel('I accept this').check()
+  await review.screenshot('gate-false-calls')
+  await dialog.getByRole('button', { name: 'Accept and release' }).click()
+  await expect(dialog).toBeHidden(long)
+  const audit = await node.cli(['audit', '--overrides', '--json'])
+  expect(audit).toContain('accepted: recipe lamp would raise the false calls from 0 to 3')
+  expect(audit).toContain('The new lamps are brighter')
 })

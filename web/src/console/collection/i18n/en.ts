@@ -215,7 +215,7 @@ export const en = {
   testSet: 'Images shown',
   namedSet: (name: string) => `Images “${name}”`,
   more: 'More ways to add',
-  own: 'The operators’ decisions add images too. Every change is tested on the product’s bad images, whatever their use.',
+  own: 'The operators’ decisions add images too. Every change is tested on the product’s labelled images, whatever their use.',
   other:
     'These images are kept apart from the product’s own. To test on them, run a replay under Versions.',
   filter: 'Filter',
