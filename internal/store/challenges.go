@@ -312,7 +312,6 @@ func selectStop(run *trace.Run, orOpen bool) Query[storedStop] {
 // readChallengeFacts prepares the queries that fill in the facts about challenges. Each fact is a reason to refuse the
 // run:
 //   - f.Stopped: the station is stopped, or was stopped while it inspected `run`.
-//   - f.Suspect: the station failed a challenge after it inspected `run`.
 //   - f.ChallengePart: `run` is itself a challenge part.
 //
 // The caller must run `reads` and then call `done`.
@@ -321,8 +320,7 @@ func (s *Store) readChallengeFacts(
 	run *runRow,
 	f *interlock.Facts,
 ) (reads readBatch, done func(context.Context) error) {
-	suspect, suspectDone := s.readSuspect(q, run, run)
-	reads = readBatch{suspect, selectStop(&run.Run, true).then(func(found []storedStop) {
+	reads = readBatch{selectStop(&run.Run, true).then(func(found []storedStop) {
 		f.Stopped = interlock.Clear()
 		if why := firstOrZero(found).reason(); why != "" {
 			f.Stopped = interlock.Refuse(why)
@@ -340,9 +338,7 @@ func (s *Store) readChallengeFacts(
 		rules, err := known.asOf(ctx, q, stamp)
 		run.IsChallengePart = run.IsChallengePart || err == nil && rules.challengeParts[run.Serial]
 		f.ChallengePart = interlock.RefuseIf(run.IsChallengePart)
-		doubted, errSuspect := suspectDone(ctx)
-		f.Suspect = interlock.RefuseIf(doubted != nil)
-		return cmp.Or(err, errSuspect)
+		return err
 	}
 }
 

@@ -157,8 +157,8 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
 	}
 	checks, finishChecks := s.readChallengeFacts(q, run, &f)
-	elsewhere, finishElsewhere := s.readOtherStations(q, run, &f)
-	err := slices.Concat(reads, checks, elsewhere).run(ctx, q)
+	objections, finishObjections := s.readObjections(q, run, &f.Suspect)
+	err := slices.Concat(reads, checks, objections).run(ctx, q)
 	if err != nil {
 		return f, err
 	}
@@ -170,7 +170,7 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		return f, err
 	}
 	if err = finishChecks(ctx); err == nil {
-		err = finishElsewhere(ctx)
+		err = finishObjections(ctx)
 	}
 	f.Run = new(run.toRun())
 	return f, err

@@ -132,9 +132,12 @@ func (s *Store) readSuspect(
 	}, "suspect_ranges r WHERE "+mayDoubt("$1", "$2", "$3", "$4"),
 		run.Line, run.Station, int64(run.Order.Start), int64(run.Order.Latest))
 	return ranges.allInto(&found), func(ctx context.Context) (*runRow, error) {
-		samePart := s.w.rules.Load().Findings.SamePart(&asked.Run, &run.Run)
+		// A containment does not hold a frame that can never pass, so another station must not wait for that hold. If
+		// the range is still open, suspectRun finds such a run below.
+		counts := run == asked ||
+			run.OwnVerdict() == inspection.Pass && s.w.rules.Load().Findings.SamePart(&asked.Run, &run.Run)
 		for _, r := range found {
-			if r.until <= run.Order.Start || !samePart {
+			if r.until <= run.Order.Start || !counts {
 				continue
 			}
 			frames, args := run.framesClause(q.Dialect())

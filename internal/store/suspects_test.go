@@ -205,13 +205,14 @@ func everyStationRefusesSuspects(c *challengedStation) {
 		c.inspect(serial, inspection.Pass)
 	}
 	inspectAtLast("left", "")
+	c.inspect("misread", inspection.Pass, showing("another"))
 	c.inspect("BAD", inspection.Pass)
 	c.passChallenge()
 	noError(t, c.s.RefreshChallenges(t.Context()))
 	c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
 	c.inspect("new", inspection.Pass)
 
-	for _, serial := range []string{"waiting", "again"} {
+	for _, serial := range []string{"waiting", "again", "misread"} {
 		inspectAtLast(serial, inspection.ReasonSuspect)
 		wantAtLast(serial, interlock.RefusalSuspect)
 	}
@@ -236,6 +237,7 @@ func everyStationRefusesSuspects(c *challengedStation) {
 	_, err := containments(c.s).WorkOnContainment(t.Context(), "all")
 	noError(t, err)
 	wantAtLast("left", interlock.RefusalVerdict)
+	wantAtLast("misread", "") // The containment cannot hold an image that shows another part.
 	noError(t, containments(c.s).UndoContainment(t.Context(), "all", containment.Step{By: "ana", Reason: "a mistake"}))
 	_, err = containments(c.s).WorkOnContainment(t.Context(), "all")
 	noError(t, err)

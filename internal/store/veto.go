@@ -15,8 +15,8 @@ import (
 // at a station with suspect parts, because only a query can tell whether this part is one of them.
 func (t *Tx) cacheVeto(key inspection.FrameKey, to placement) {
 	view := t.w.challenges.Load()
-	mayBeSuspect := func(r *runRow) bool { return view.hasOpenSuspects(r.Line, r.Station) }
-	if !to.run.Replaced && !slices.ContainsFunc(to.others.elsewhere, mayBeSuspect) {
+	hasSuspects := func(r *runRow) bool { return view.hasOpenSuspects(r.Line, r.Station) }
+	if !to.run.Replaced && !slices.ContainsFunc(to.others.elsewhere, hasSuspects) {
 		t.w.vetoes.put(key, interlock.CameraVeto(interlock.Facts{Run: &to.run.Run}))
 	}
 }
@@ -48,17 +48,13 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 				run = latest
 			}
 		}
-		if suspecting && !suspect && err == nil {
-			var doubted *runRow
-			doubted, err = s.suspectRun(ctx, q, stationSerialOf(&run.Run), run)
-			suspect = doubted != nil
-		}
 		facts.Run = &run.Run
 		facts.Suspect = interlock.RefuseIf(suspect)
 		if err != nil {
 			return err
 		}
-		reads, finishElsewhere := s.readOtherStations(q, run, &facts)
+		var suspicion interlock.Fact
+		reads, finishObjections := s.readObjections(q, run, &suspicion)
 		var candidates []frameOfRun
 		if containing {
 			reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
@@ -67,7 +63,10 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 			return err
 		}
 		facts.Contained, err = s.containmentFact(ctx, q, run, candidates)
-		return cmp.Or(err, finishElsewhere(ctx))
+		if err = cmp.Or(err, finishObjections(ctx)); !suspect {
+			facts.Suspect = suspicion
+		}
+		return err
 	})
 	// Even if the read failed partway, the facts that it gathered may be enough to veto a PASS.
 	v := interlock.CameraVeto(facts)
