@@ -21,7 +21,7 @@ type cell struct {
 	plant     *plant
 	index     int
 	stations  [stationCount]*station
-	recipes   [2]*recipe
+	recipes   []*recipe
 	hop       *hop
 	counter   int
 	audited   int // audited is the number of runs that the audit method has checked so far.
@@ -38,6 +38,7 @@ type cell struct {
 
 func newCell(p *plant, index int, l layout) *cell {
 	c := &cell{layout: l, plant: p, index: index}
+	c.recipes = make([]*recipe, c.recipeAt(lastStation)+1)
 	for i := range c.recipes {
 		c.recipes[i] = &recipe{
 			name:         fmt.Sprintf("cell%d-%d", index, i),
@@ -55,10 +56,19 @@ func newCell(p *plant, index int, l layout) *cell {
 			runs:    map[string][]*run{},
 			due:     map[*recipe]*dueChallenge{},
 
-			lastCall: map[*node]time.Time{},
+			isIndependent: i == lastStation && l.independent,
+			lastCall:      map[*node]time.Time{},
 		}
 	}
 	return c
+}
+
+// recipeAt returns the index of the recipe with which a station starts.
+func (l layout) recipeAt(station int) int {
+	if l.row {
+		return station
+	}
+	return station / lastStation
 }
 
 func (c *cell) serial(part int) string { return fmt.Sprintf("C%dP%d", c.index, part) }
@@ -74,7 +84,7 @@ func (c *cell) setUp() {
 		r.previous = nil
 	}
 	for i := range c.stations {
-		c.order(operation{station: i}, c.recipes[i/lastStation])
+		c.order(operation{station: i}, c.recipes[c.recipeAt(i)])
 	}
 }
 

@@ -119,7 +119,8 @@ type finding struct {
 	at          time.Time
 	isLost      bool // isLost is true if a database restore may have erased this record.
 	isRepaired  bool
-	isRetaken   bool // the part was inspected again after its repair
+	// isRetaken is true if, after its repair, the part was inspected in a way that may have verified the repair.
+	isRetaken bool
 }
 
 // isUnresolved reports whether the finding f still applies in run r, and so keeps the board from passing.
@@ -128,8 +129,23 @@ func (f *finding) isUnresolved(r *run, board int) bool {
 	if f.serial != r.serial || f.isRetaken && !isHold || f.run != r && !f.run.isShipped {
 		return false
 	}
-	reaches := f.run.station == r.station || r.recipe != nil && f.run.recipe == r.recipe
-	return f.kind != called || reaches && f.run.showsDefect(board)
+	if !isHold && f.run.station != r.station && (r.station.isIndependent || f.letsReturnThrough(r.station)) {
+		return false
+	}
+	return f.kind != called || f.run.showsDefect(board)
+}
+
+// letsReturnThrough reports whether the part is repaired, and may have passed station s before the finding's run.
+func (f *finding) letsReturnThrough(s *station) bool {
+	return f.isRepaired && slices.ContainsFunc(s.runs[f.serial], func(r *run) bool {
+		return r.taken.Before(f.run.taken.Add(clockMargin)) && !r.showsDefect(wholePanel)
+	})
+}
+
+// mayVerify reports whether run r may verify the repair of the finding. If a restore has lost the finding, any run does.
+func (f *finding) mayVerify(r *run) bool {
+	mayShareRecipe := r.recipe == nil || f.run.recipe == nil || r.recipe == f.run.recipe
+	return f.isRepaired && f.serial == r.serial && (f.isLost || r.station == f.run.station || mayShareRecipe)
 }
 
 // dueChallenge predicts when a station must stop because a challenge is overdue. It tracks a lower bound on how long
@@ -202,12 +218,25 @@ func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 			return objection{string(f.kind) + " stops its part", f.run != r}
 		}
 	}
-	for _, old := range r.station.runs[r.serial] {
-		if old.suspectBy != nil && old.suspectBy.isShipped && (old == r || old.isShipped && old.toldPass) {
+	for _, old := range o.runs {
+		if old.makesSuspect(r, forCamera) {
 			return objection{"a suspect part is refused", true}
 		}
 	}
 	return objection{}
+}
+
+// makesSuspect reports whether run r makes the part of run `asked` suspect.
+func (r *run) makesSuspect(asked *run, forCamera bool) bool {
+	switch {
+	case r.serial != asked.serial || r.suspectBy == nil || !r.suspectBy.isShipped:
+		return false
+	case r.station != asked.station:
+		// Cameras are answered from each node's cache of the suspect ranges, which follows the database with a delay.
+		isKnown := !forCamera || time.Since(r.suspectBy.taken) > store.ChangeGrace+clockMargin
+		return r.isShipped && r.toldPass && isKnown && !asked.station.isIndependent
+	}
+	return r == asked || r.isShipped && r.toldPass
 }
 
 // againstCamera returns the reason why it would be wrong for the camera to receive PASS for r. The result is empty if
@@ -271,7 +300,7 @@ func (o *oracle) noteRun(r *run) {
 		r.isOverdue = due.isOverdue
 	}
 	for _, f := range o.findings {
-		f.isRetaken = f.isRetaken || f.isRepaired && f.serial == r.serial
+		f.isRetaken = f.isRetaken || f.mayVerify(r)
 	}
 	o.runs = append(o.runs, r)
 	s.runs[r.serial] = append(s.runs[r.serial], r)

@@ -84,7 +84,7 @@ func call[Client, Request, Response any](
 // decide records a disposition on the part's latest recorded run. It returns that run, or nil if no disposition was
 // recorded.
 func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
-	decision := &assayv1.NewDisposition{Kind: kind}
+	decision := &assayv1.NewDisposition{Kind: kind, Comment: reason}
 	if kind == assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL {
 		decision.DefectId = 1
 	}
@@ -149,8 +149,10 @@ func (c *cell) clearCall(op operation) {
 	}
 }
 
-func (c *cell) repair(op operation) {
-	request := &assayv1.RecordRepairRequest{Serial: c.serial(op.part), By: operator, Id: c.newID()}
+func (c *cell) repair(op operation) { c.repairSerial(op, c.serial(op.part)) }
+
+func (c *cell) repairSerial(op operation, serial string) {
+	request := &assayv1.RecordRepairRequest{Serial: serial, By: operator, Id: c.newID()}
 	if call(c, op, assayv1.NewPartServiceClient, assayv1.PartServiceClient.RecordRepair, request) != nil {
 		c.noteRepair(request.GetSerial())
 	}
@@ -241,7 +243,8 @@ func (c *cell) undoContainment(op operation) {
 func (c *cell) changeLot(op operation) { c.order(op, c.stations[op.station].recipe) }
 
 func (c *cell) changeRecipe(op operation) {
-	c.order(op, c.recipes[1-slices.Index(c.recipes[:], c.stations[op.station].recipe)])
+	next := slices.Index(c.recipes, c.stations[op.station].recipe) + 1
+	c.order(op, c.recipes[next%len(c.recipes)])
 }
 
 func (c *cell) order(op operation, next *recipe) {
@@ -409,7 +412,9 @@ func (c *cell) remedy(op operation) {
 		c.endHolds(op, c.ask(op.node, s, serial).GetPart().GetStanding())
 		c.repair(op)
 		c.passChallenge(op)
-		c.free(op)
+		for station := range c.stations {
+			c.free(operation{node: op.node, station: station})
+		}
 		passes := c.convey(op, serial, look{})
 		answer := c.ask(op.node, s, serial)
 		if passes && answer.GetAllowed() {

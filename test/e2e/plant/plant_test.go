@@ -160,11 +160,14 @@ func (p *plant) adopt(added *testbed.Node) *node {
 		p.peers.forwardTCP(t, n.advertisedAddr(port), n.Addr(port))
 	}
 	p.peers.forwardUDP(t, n.advertisedAddr(testbed.GossipPort), n.Addr(testbed.GossipPort))
-	var armed, ports []string
+	var armed, independent, ports []string
 	for _, c := range p.cells {
 		s := c.stations[lastStation]
 		if s.isArmed {
 			armed = append(armed, s.line+"/"+s.name)
+		}
+		if s.isIndependent {
+			independent = append(independent, s.line+"/"+s.name)
 		}
 		if c.plc {
 			ports = append(ports, fmt.Sprintf("{listen: %q, line: %s, station: %s}", c.plcAddr(n), s.line, s.name))
@@ -175,6 +178,7 @@ func (p *plant) adopt(added *testbed.Node) *node {
 		"cluster.advertise=" + n.advertised,
 		"record.url=" + strings.Replace(p.bed.DatabaseURL, p.bed.Database.Addr(), n.Addr(databasePort), 1),
 		"arming.stations=[" + strings.Join(armed, ",") + "]",
+		"parts.independent_stations=[" + strings.Join(independent, ",") + "]",
 		"arming.timeout=2s",
 		"arming.settle=100ms",
 		"plc.allow=127.0.0.0/8",

@@ -12,7 +12,7 @@ import (
 const (
 	nodeCount = testbed.NodeCount
 	// stationCount is the number of stations in each cell (production line). Two work in parallel, and the third is
-	// downstream.
+	// downstream, unless the cell's layout puts all three in a row.
 	stationCount = 3
 	// roundLength is how much work each production line does between two faults, measured in runs.
 	roundLength = 16
@@ -34,8 +34,12 @@ type action struct {
 }
 
 var (
-	inspectAction  = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
-	remedyAction   = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
+	inspectAction = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
+	remedyAction  = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
+	reworkAction  = &action{
+		text: "a new part fails at {station}, and must pass the row after its repair",
+		work: (*cell).rework,
+	}
 	mendAction     = &action{text: "all faults are mended", fault: (*plant).mend}
 	backUpAction   = &action{text: "the database is backed up", fault: (*plant).backUp}
 	restoreAction  = &action{text: "all faults are mended, and the last backup is restored", fault: (*plant).restore}
@@ -54,6 +58,7 @@ var features = [][]*action{
 	setupActions,
 	orderActions,
 	checkActions,
+	rowActions,
 }
 
 // mainFeatures[i] lists the features that simulated production line i exercises. Together, the lines cover every
@@ -110,7 +115,7 @@ var setupActions = []*action{
 
 var orderActions = []*action{
 	{text: "{station} gets a new lot", weight: 2, slow: 1, work: (*cell).changeLot},
-	{text: "{station} changes over to its other recipe", weight: 7, slow: 1, work: (*cell).changeRecipe},
+	{text: "{station} changes over to its next recipe", weight: 7, slow: 1, work: (*cell).changeRecipe},
 }
 
 var checkActions = []*action{
@@ -118,6 +123,11 @@ var checkActions = []*action{
 	{text: "{station} misses the defect of its bad master", weight: 3, work: (*cell).failChallenge},
 	{text: "the check of {station} is waived", weight: 2, work: (*cell).waive},
 	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
+}
+
+var rowActions = []*action{
+	{text: "{part} goes along the row, and shows a defect at {station}", weight: 3, slow: 4, work: (*cell).failInRow},
+	{text: "{part} is repaired, and goes along the row up to {station}", weight: 3, slow: 2, work: (*cell).returnInRow},
 }
 
 // mainFaults are injected in every scenario, one per outage. An outage may also get a second, random fault, and the
@@ -182,6 +192,10 @@ type layout struct {
 	challengeParts bool
 	plc            bool // plc is true if a PLC controls the cell's last station.
 	hermes         bool
+	// row is true if the three stations stand in a row, each with a recipe of its own.
+	row bool
+	// independent is true if the last station answers only for itself.
+	independent bool
 }
 
 type scenario struct {
@@ -289,6 +303,8 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 		}
 	}
 	s.challengeParts = s.challengeParts || slices.Contains(s.actions, checkActions[0])
+	s.row = slices.Contains(s.actions, rowActions[0])
+	s.independent = !s.row && equipment%4 == 3
 	random.Shuffle(len(s.actions), func(i, j int) { s.actions[i], s.actions[j] = s.actions[j], s.actions[i] })
 	s.actions = s.actions[len(s.actions)/4:]
 	return s
@@ -326,6 +342,12 @@ func (s *cellSource) drawRemedies() (remedies []operation) {
 		s.flawed = slices.Delete(s.flawed, i, i+1)
 		station := pick(s.random, seen.station, seen.station, seen.station, s.random.IntN(stationCount))
 		remedies = append(remedies, operation{action: remedyAction, cell: s.cell, station: station, part: seen.part})
+	}
+	if s.row {
+		remedies = append(
+			remedies,
+			operation{action: reworkAction, cell: s.cell, station: 1 + s.random.IntN(lastStation)},
+		)
 	}
 	return remedies
 }

@@ -29,7 +29,7 @@ var canMount bool
 func program(name string) string { return filepath.Join(*programs, name) }
 
 // fixedSeeds together draw each action. CI plays the first seed, and `make check-all` plays them all.
-var fixedSeeds = []uint64{3, 1637}
+var fixedSeeds = []uint64{290, 3}
 
 func TestPlantSimulation(t *testing.T) { simulate(t, fixedSeeds[0]) }
 

@@ -35,7 +35,9 @@ var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
 type station struct {
 	line, name string
 	isArmed    bool
-	camera     *camera.Stream
+	// isIndependent is true if the station is listed in parts.independent_stations.
+	isIndependent bool
+	camera        *camera.Stream
 	// answeredBy maps a frame's sequence number to the *node that first answered the frame.
 	answeredBy            sync.Map
 	lastHeard, lastAnswer atomic.Pointer[node]
