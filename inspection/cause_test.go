@@ -8,16 +8,16 @@ import (
 
 func TestCauseNamesTheFirstFaultOfAnImage(t *testing.T) {
 	r := boardRecipe()
-	r.Image = LimitsFor([]ImageFacts{*observationOf().Facts})
+	r.Image = LimitsFor([]ImageFacts{*observationOf().Facts}, r.ImageNeeds())
 	for _, c := range []struct {
 		width                     int
 		mean, contrast, sharpness float64
 		want                      string
 	}{
 		{640, 120, 50, 300, " map[]"},
-		{640, 120, 50, 7, "BLURRED map[limit:120 value:7]"},
+		{640, 120, 50, 7, "BLURRED map[limit:90 value:7]"},
 		{640, 120, 5, 7, "LOW_CONTRAST map[limit:25 value:5]"},
-		{640, 12.3456, 5, 7, "TOO_DARK map[limit:60 value:12.35]"},
+		{640, 12.3456, 5, 7, "TOO_DARK map[limit:78 value:12.35]"},
 		{640, 250, 5, 7, "TOO_BRIGHT map[limit:180 value:250]"},
 		{320, 12, 5, 7, "IMAGE_SIZE map[expected:640 x 640 px size:320 x 640 px]"},
 	} {

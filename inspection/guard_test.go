@@ -31,7 +31,7 @@ func TestTheGuardIsADetailOfTheCause(t *testing.T) {
 
 func TestAPartIsMisshapenWhateverTheCauseAndTheWords(t *testing.T) {
 	r := boardRecipe()
-	r.Image = LimitsFor([]ImageFacts{*observationOf().Facts})
+	r.Image = LimitsFor([]ImageFacts{*observationOf().Facts}, r.ImageNeeds())
 	o := observationOf()
 	o.Facts.Mean = 12
 	for _, o.Misshapen = range []error{errors.New("other words"), nil} {

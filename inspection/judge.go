@@ -95,6 +95,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 		lighting: o.Lighting,
 	}
 	c.geometryValid = true
+	c.foundNoObject = r.Image.MinSharpnessFromContrast != nil && r.findsNoObject(o)
 	c.checkImageFacts(o.Facts, o.NotLocated)
 	if o.Misshapen != nil {
 		c.refuseByLocator(CauseWrongShape, o.Misshapen)
@@ -138,6 +139,8 @@ type evaluation struct {
 	// geometryValid is false if the recipe's regions and pixel sizes do not fit this image, for example because the
 	// image has the wrong size.
 	geometryValid bool
+	// foundNoObject is true if the recipe allows for empty images, and has found no object in this one.
+	foundNoObject bool
 	refusals      []refusal
 	called        []Defect
 	kept          []Defect
@@ -204,7 +207,7 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 		c.refuse(ReasonImageLimits, "%v", err)
 		return
 	}
-	c.checkMinimum(CauseBlurred, "sharpness", f.Sharpness, l.MinSharpness)
+	c.checkBlur(*f)
 	if l.MaxSharpness != nil && !(f.Sharpness <= *l.MaxSharpness) {
 		c.refuseFor(ReasonImageLimits,
 			beyondLimit(CauseNoisy, "sharpness %.2f is above max_sharpness %g", f.Sharpness, *l.MaxSharpness))

@@ -234,6 +234,8 @@ type ImageLimits struct {
 	MinContrast *float64
 	// MinSharpness is the lowest allowed sharpness, measured as the variance of the grey image's Laplacian.
 	MinSharpness *float64
+	// MinSharpnessFromContrast is the contrast from which MinSharpness holds in full. See SharpnessShare.
+	MinSharpnessFromContrast *float64
 	// MaxSharpness refuses an image of noise, which is far sharper than any image of a part.
 	MaxSharpness *float64
 	// SharpnessScale is the factor by which an image of any format is shrunk before it is measured. If it is 0, the

@@ -29,7 +29,8 @@ func FromOptics(o inspection.Optics) *assayv1.Optics {
 // FromPoint converts a point.
 func FromPoint(p inspection.Point) *assayv1.Point { return &assayv1.Point{X: p.X, Y: p.Y} }
 
-func toPoint(m *assayv1.Point) inspection.Point { return inspection.Point{X: m.GetX(), Y: m.GetY()} }
+// ToPoint is the inverse of FromPoint.
+func ToPoint(m *assayv1.Point) inspection.Point { return inspection.Point{X: m.GetX(), Y: m.GetY()} }
 
 // FromEdge converts an edge to its message.
 func FromEdge(e inspection.Edge) *assayv1.Edge {
@@ -37,5 +38,5 @@ func FromEdge(e inspection.Edge) *assayv1.Edge {
 }
 
 func toEdge(m *assayv1.Edge) inspection.Edge {
-	return inspection.Edge{From: toPoint(m.GetFrom()), To: toPoint(m.GetTo()), Radius: m.GetRadius()}
+	return inspection.Edge{From: ToPoint(m.GetFrom()), To: ToPoint(m.GetTo()), Radius: m.GetRadius()}
 }

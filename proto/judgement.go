@@ -116,7 +116,7 @@ func ToDefect(m *assayv1.Defect) inspection.Defect {
 		TemplateBox: toOptional(m.GetTemplateBox(), ToBox),
 		Count:       toOptional(m.GetCount(), toWrongCount),
 		Value:       toOptional(m.GetValue(), ToValue),
-		Polygon:     MapSlice(m.GetPolygon(), toPoint),
+		Polygon:     MapSlice(m.GetPolygon(), ToPoint),
 	}
 }
 

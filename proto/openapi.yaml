@@ -5720,60 +5720,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Rollback settings
-  /v1/recipes/{recipe}/thresholds:
-    post:
-      tags:
-        - Recipes
-      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-      operationId: saveThresholds
-      parameters:
-        - name: recipe
-          in: path
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/SaveThresholdsRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/SaveThresholdsResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: A confirmed defect would pass, or the YAML cannot be edited.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "412":
-          description: The recipe or its model has changed.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Save thresholds
   /v1/recipes:
     get:
       tags:
@@ -5969,6 +5915,60 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Retire recipe
+  /v1/recipes/{recipe}/thresholds:
+    post:
+      tags:
+        - Recipes
+      description: Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+      operationId: saveThresholds
+      parameters:
+        - name: recipe
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SaveThresholdsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SaveThresholdsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: A confirmed defect would pass, or the YAML cannot be edited.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The recipe or its model has changed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Save thresholds
   /v1/recipes/{name}/archive:
     get:
       tags:
@@ -8151,6 +8151,63 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Preview product export
+  /v1/collections/{recipe}/first-recipe:
+    post:
+      tags:
+        - Products
+      description: Returns the first recipe of a new product, from a person's choices and from images of good parts. Nothing is saved.
+      operationId: proposeRecipe
+      parameters:
+        - name: recipe
+          in: path
+          description: The product's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ProposeRecipeRequest'
+          multipart/form-data:
+            schema:
+              type: object
+              properties:
+                request:
+                  $ref: '#/components/schemas/ProposeRecipeRequest'
+                image:
+                  description: Images of good parts, which give the image limits. A tool takes its settings from the first.
+                  type: array
+                  items:
+                    type: string
+                    format: binary
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ProposeRecipeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Propose recipe
   /v1/collections/{recipe}/teach:
     post:
       tags:
@@ -11003,6 +11060,14 @@ components:
         - role
         - lines
         - ticket
+    ChosenClass:
+      type: object
+      properties:
+        name:
+          type: string
+        pass:
+          type: boolean
+          description: A part of this class passes.
     Claim:
       type: object
       properties:
@@ -17124,6 +17189,82 @@ components:
       required:
         - tools
         - outliers
+    ProposeRecipeRequest:
+      type: object
+      properties:
+        card:
+          type: string
+          description: 'What is checked. These cards have a model that must be taught: surface, defects, kind, parts and objects. The card model runs an imported model. These take their settings from the first image: level, edge, circle, dimension, count, presence, area, colour, code, print and contrast. Without a card, the recipe has no check yet.'
+        region:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: The corners of the area that is checked, in px of the images. By default, the whole image is checked.
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of images in the product's collection. They give the size of the images, and their boxes of parts stand for the objects of a finder. The limits for these images come from teaching.
+        template:
+          type: boolean
+          description: The first image is the product's template, so the recipe names a folder for it. With the card model, each frame is aligned with the template.
+        each:
+          type: string
+          description: 'With the cards objects and contrast, which only find objects: the card that checks each object. It is surface, kind or model.'
+        objects:
+          type: array
+          items:
+            $ref: '#/components/schemas/SeenObject'
+          description: The objects that the finder has found in a good image. They limit the number of objects, and set their margin.
+        classes:
+          type: array
+          items:
+            $ref: '#/components/schemas/ChosenClass'
+          description: The classes of the card kind in the order of their numbers, or the labels of an imported model.
+        model:
+          type: string
+          description: The imported model as NAME or NAME@VERSION, or the model that reads the text of the card print.
+        threshold:
+          type: number
+          description: The score from which an imported model's defect fails the part. By default, an operator decides from 0.5 on.
+          format: double
+        cycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The time from one part to the next, which becomes the recipe's budget. The default is two seconds.
+          example: 1.5s
+        pxPerMm:
+          type: number
+          description: The scale of the images, if it is known. A gauge then measures in millimetres.
+          format: double
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: The camera and calibration to assume for the first image, as in TryImageRequest.
+        answers:
+          type: object
+          additionalProperties:
+            type: string
+          description: The answers to the questions of an earlier response, as in TryImageRequest.
+      description: A person's choices for a new product. Over HTTP, images of good parts are uploaded beside this message.
+    ProposeRecipeResponse:
+      type: object
+      properties:
+        yaml:
+          type: string
+          description: The recipe's text. Its tool and its region have the name of the card, unless a model checks the whole image.
+        refusal:
+          type: string
+          description: Says why the first image gives no settings for the tool, and what to do. The tool in `yaml` then has settings that a person must complete.
+        questions:
+          type: array
+          items:
+            $ref: '#/components/schemas/ProposalQuestion'
+          description: What the first image leaves open. To answer, repeat the request with `answers`.
+      required:
+        - yaml
+        - refusal
+        - questions
     ProposedLimits:
       type: object
       properties:
@@ -19042,6 +19183,17 @@ components:
         - doubtful
         - smallDefect
         - guard
+    SeenObject:
+      type: object
+      properties:
+        box:
+          $ref: '#/components/schemas/Box'
+        outline:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: It may be empty. Long objects are turned upright only if they have an outline.
+      description: An object in px of its image.
     SelectProductRequest:
       type: object
       properties:
@@ -21254,7 +21406,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/LimitReading'
-          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness.
+          description: The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of the whole image.
         tools:
           type: object
           additionalProperties:
@@ -21265,7 +21417,7 @@ components:
           additionalProperties:
             type: number
             format: double
-          description: The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured.
+          description: The keys of the recipe's section `image` that this recipe would get from this image alone, such as min_mean. It is empty if the image could not be measured.
         countedVerdict:
           description: If the request names a test item, the verdict by which CollectionService would count that image. It differs from the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than its confirmed defect.
           allOf:

@@ -139,8 +139,6 @@ func (l *mesLine) writeRecipes(context.Context) (err error) {
 		own := strings.NewReplacer(
 			"name: demo-board", "name: board-"+station,
 			"views: [top]", "views: [top, bottom]\npart_timeout: "+demo.FrameTimeout.String(),
-			// Turn off the check for a frozen camera, because the demo reuses the same images for every board.
-			"refuse_repeated: true", "refuse_repeated: false",
 		).Replace(string(text))
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "board-"+station+".yaml"), []byte(own), 0o600))
 	}

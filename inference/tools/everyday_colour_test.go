@@ -15,7 +15,6 @@ import (
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/autolimit"
 )
 
 func framesIn(t *testing.T, pattern string) (all []tooltest.Frame) {
@@ -116,19 +115,13 @@ func factsInLight(f tooltest.Frame, gain float64) *inspection.ImageFacts {
 	return facts
 }
 
-// imageLimitsFrom returns the image limits of a product whose template is the first of the good frames.
+// imageLimitsFrom returns the limits of brightness that a gauge gets from the good frames.
 func imageLimitsFrom(good []*inspection.ImageFacts) inspection.ImageLimits {
-	keys := autolimit.FirstImageLimits(good[0])
-	text := fmt.Appendf(nil, "image: {%[1]s, proposed: {%[1]s}}",
-		fmt.Sprintf("min_mean: %g, max_mean: %g", keys["min_mean"], keys["max_mean"]))
-	var parts []autolimit.Part
+	var facts []inspection.ImageFacts
 	for _, f := range good {
-		parts = append(parts, autolimit.Part{Readings: autolimit.ImageReadings(f)})
+		facts = append(facts, *f)
 	}
-	for _, change := range autolimit.Propose([]autolimit.Check{autolimit.ImageCheck(text)}, parts).Tools[0].Changes {
-		keys[change.Key] = change.To
-	}
-	return inspection.ImageLimits{MinMean: new(keys["min_mean"]), MaxMean: new(keys["max_mean"])}
+	return inspection.LimitsFor(facts, inspection.ImageNeeds{})
 }
 
 // TestEverydayImageLimits takes image limits from each of the first ten good images, and from all ten. It tries them on

@@ -99,6 +99,10 @@ type Check struct {
 	Settings, Proposed map[string]any
 	// KeepsEdges is true if a person has declined a Choice.Move, so that Fit must not offer another edge.
 	KeepsEdges bool
+
+	// These fields are set only for the image limits.
+	needs           inspection.ImageNeeds
+	markedImageKeys []string
 }
 
 // Proposal is the result of Propose.
@@ -143,6 +147,7 @@ func Propose(checks []Check, parts []Part) (p Proposal) {
 		counts[i] = !part.Cleared
 	}
 	for _, c := range checks {
+		p.Outliers = append(p.Outliers, c.imageOutliers(parts, counts)...)
 		for _, l := range c.limits() {
 			if marked, _ := c.keysOf(l); len(marked) > 0 {
 				p.Outliers = append(p.Outliers, l.outliers(l.spans(c.Name, parts, counts))...)
@@ -164,9 +169,6 @@ func Propose(checks []Check, parts []Part) (p Proposal) {
 }
 
 func (c Check) limits() []Limit {
-	if c.Name == imageCheck {
-		return imageLimits
-	}
 	if tool, ok := c.Checker.(Adjustable); ok {
 		return tool.AdjustableLimits()
 	}
@@ -174,6 +176,9 @@ func (c Check) limits() []Limit {
 }
 
 func (c Check) propose(parts []Part, counts []bool) ToolProposal {
+	if c.Name == imageCheck {
+		return c.proposeImageLimits(parts, counts)
+	}
 	tool := ToolProposal{Name: c.Name}
 	for _, l := range c.limits() {
 		marked, typed := c.keysOf(l)

@@ -163,6 +163,7 @@ func (d *recipeParser) image() {
 		{"max_mean", 255, &l.MaxMean},
 		{"min_contrast", 255, &l.MinContrast},
 		{"min_sharpness", 1e9, &l.MinSharpness},
+		{"min_sharpness_from_contrast", 255, &l.MinSharpnessFromContrast},
 		{"max_sharpness", 1e9, &l.MaxSharpness},
 	} {
 		if o.has(f.key) {

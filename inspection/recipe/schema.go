@@ -221,6 +221,10 @@ type imageKeys struct {
 	MinContrast float64 `yaml:"min_contrast"`
 	// Minimum variance of the Laplacian of the grey image. Values: grey values squared. Default: no limit.
 	MinSharpness float64 `yaml:"min_sharpness"`
+	// Keeps an empty belt from being called blurred. In an image with less contrast than this, `min_sharpness` falls with
+	// the square of the contrast. It does not apply at all if a finder or a taught count finds no object. Values: grey
+	// values, 0 to 255. Default: `min_sharpness` holds for every image.
+	MinSharpnessFromContrast float64 `yaml:"min_sharpness_from_contrast"`
 	// Maximum variance of the Laplacian. It refuses an image of noise, in which a detector would find nothing. Values:
 	// grey values squared. Default: no limit.
 	MaxSharpness float64 `yaml:"max_sharpness"`

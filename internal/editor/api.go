@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
@@ -173,8 +172,9 @@ func (s *Service) Answer(
 		Tools:     shown.GetTools(),
 		Budget:    shown.GetBudget(),
 		Optics:    proto.FromOptics(frame.Optics()),
-
-		ImageLimits: autolimit.FirstImageLimits(j.Facts),
+	}
+	if j.Facts != nil && j.Facts.Width > 0 {
+		resp.ImageLimits = inspection.LimitsFor([]inspection.ImageFacts{*j.Facts}, judgedBy.ImageNeeds()).NumbersByKey()
 	}
 	if m.GetItem() != "" {
 		it, err := s.deps.Sets.Item(ctx, m.GetTestSet(), m.GetItem())

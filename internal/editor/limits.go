@@ -8,13 +8,14 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/autolimit"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // readingsOf returns the numbers from which limits can be proposed. An image that was refused as a whole, for example
-// because it is blurred, has only those of its brightness.
+// because it is blurred, has only those of the whole image.
 func readingsOf(r *inspection.Recipe, j inspection.Judgement, seen *inspection.Trial) (all []autolimit.Reading) {
 	outputs := map[string]any{}
 	for _, g := range seen.Regions {
@@ -61,7 +62,8 @@ func (s handlers) proposeLimits(
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	}
-	checks = append(checks, autolimit.ImageCheck([]byte(m.GetEdited().GetYaml())))
+	marked := recipe.ProposedImageKeys([]byte(m.GetEdited().GetYaml()))
+	checks = append(checks, autolimit.ImageCheck(resolved.Recipe.ImageNeeds(), marked))
 	p := autolimit.Propose(checks, proto.MapSlice(m.GetImages(), toPart))
 	return &assayv1.ProposeLimitsResponse{
 		Tools:    proto.MapSlice(p.Tools, fromToolProposal),

@@ -247,6 +247,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay", "PreviewProductExport", "TryCollectionImage",
 		"POST /v1/models/{name}/import", "POST /v1/images/png",
 		"POST /v1/part-box",
+		"ProposeRecipe", "POST /v1/collections/{recipe}/first-recipe",
 		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"ForwardWatch",

@@ -86,7 +86,14 @@ func TestOpenAPIDescribesExactlyTheRegisteredRoutes(t *testing.T) {
 
 func TestEveryUnaryCallHasARouteUnlessItIsForNodes(t *testing.T) {
 	// These methods have hand-written HTTP routes, which routes.proto describes.
-	byHand := []string{"ChangePassword", "CheckInterlock", "GetStats", "InspectImage", "TeachCollection"}
+	byHand := []string{
+		"ChangePassword",
+		"CheckInterlock",
+		"GetStats",
+		"InspectImage",
+		"ProposeRecipe",
+		"TeachCollection",
+	}
 	for _, method := range server.DeclaredMethods() {
 		right, _, ok := server.Requires(fmt.Sprintf("/%s/%s", method.Parent().FullName(), method.Name()))
 		if !ok {

@@ -77,6 +77,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/testsets/{name}/files",
 		"POST /v1/recipes/check",
 		"POST /v1/collections/{recipe}/teach",
+		"POST /v1/collections/{recipe}/first-recipe",
 		"POST /v1/try",
 		"POST /v1/images/png",
 		"POST /v1/part-box",

@@ -42,7 +42,13 @@ func (s *Series) WriteRecipe(dir, name string, budget time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("measure the boards of recipe %s: %w", name, err)
 	}
-	text := fmt.Appendf(nil, recipeText, name, budget, inspection.LimitsFor(good).YAML())
+	text := fmt.Appendf(
+		nil,
+		recipeText,
+		name,
+		budget,
+		inspection.LimitsFor(good, inspection.ImageNeeds{NeedsPart: true}).YAML(),
+	)
 	if err := os.WriteFile(filepath.Join(dir, name+".yaml"), text, 0o600); err != nil {
 		return fmt.Errorf("write recipe %s: %w", name, err)
 	}

@@ -248,7 +248,6 @@ func (k classifier) train(
 		leftOut.add("of this problem ("+trained.Sorted.Skipped[key]+")", key)
 	}
 	out.Classes = classReport(task, trained.Sorted, req.items)
-	out.Limits = trained.Limits
 	out.Notes = append(classWarnings(out.Classes), leftOut.notes()...)
 	return out, trained, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/teach/firstrecipe"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/teach/worker"
@@ -52,10 +53,11 @@ func (newProduct) train(
 	}
 	out.Images = trained.Screened
 	ref := trained.Alignment.Reference
-	ignored := req.ignoredRegions(trained.Limits.Size["*"])
-	out.Recipe.YAML = []byte(
-		train.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice),
-	)
+	first, err := firstrecipe.Propose(ctx, req.firstRecipe(trained))
+	if err != nil {
+		return out, trained, err
+	}
+	out.Recipe.YAML = []byte(first.YAML)
 	out.Recipe.Templates = recipe.Templates(&inspection.Recipe{Reference: ref})
 	// The report describes a plain silhouette, so its note is needed only if something must be checked.
 	if ref.Align == inspection.AlignRigid || req.Align.Choice == train.AlignSilhouette || len(ref.Fixtures) > 0 {
@@ -66,6 +68,31 @@ func (newProduct) train(
 	}
 	_, err = recipe.Parse("the new recipe", out.Recipe.YAML, out.Recipe.Templates)
 	return out, trained, err
+}
+
+// firstRecipe returns the request for the recipe of a new product whose surface model has been trained.
+func (p Request) firstRecipe(trained worker.Trained) firstrecipe.Request {
+	req := firstrecipe.Request{
+		Name:        p.Name,
+		Card:        firstrecipe.Surface,
+		Reference:   trained.Alignment.Reference,
+		Budget:      trained.Report.Choice.Budget,
+		ReviewShare: trained.Report.Choice.ReviewShare,
+		Sizes:       trained.Sizes,
+		Good:        trained.Frames,
+		IsTaught:    true,
+	}
+	var size inspection.Size
+	if len(trained.Sizes) == 1 {
+		size = trained.Sizes[0]
+	}
+	req.Excluded = p.ignoredRegions(size)
+	if b := trained.Alignment.Box; !b.Empty() { // As a region, the box gets all of the model's patches.
+		box := inspection.Box{X1: float64(b.Min.X), Y1: float64(b.Min.Y), X2: float64(b.Max.X), Y2: float64(b.Max.Y)}
+		req.Region = box.Polygon()
+		req.RegionName = train.BoxRegion
+	}
+	return req
 }
 
 func validate(req Request) error {

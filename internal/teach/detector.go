@@ -167,7 +167,7 @@ func (k detector) train(
 		leftOut.add("of this problem ("+d.Skipped[key]+")", key)
 	}
 	out.Detector = detectorReport(task, d, req.items)
-	out.Detected = DetectorFacts{Use: k.use, Frames: d.Frames, Counts: usualCounts(task, d, req.items)}
+	out.Detected = DetectorFacts{Use: k.use, Counts: usualCounts(task, d, req.items)}
 	for _, boxes := range d.Learned {
 		for _, part := range boxes {
 			out.Detected.BoxPx = max(out.Detected.BoxPx, part.Box.W(), part.Box.H())
@@ -179,8 +179,7 @@ func (k detector) train(
 
 // DetectorFacts contains what a recipe takes from the images of its taught detector.
 type DetectorFacts struct {
-	Use    inspection.DetectorUse
-	Frames []inspection.ImageFacts // Frames contains the measurements of the learned frames.
+	Use inspection.DetectorUse
 	// Counts has the number of objects of each class, as most images with objects show them.
 	Counts map[string]int
 	BoxPx  float64 // BoxPx is the longest side of any learned box, in px of the frame.

@@ -94,6 +94,7 @@ func (k surface) train(
 	if task.Unbinned, err = s.mustStayUnbinned(ctx, r, req.Name); err != nil {
 		return out, trained, err
 	}
+	task.SkipsFrames = req.Base != nil
 	// Hide the recipe's excluded regions from the model, because variation in them would raise the threshold.
 	if size, ok := r.SizeOf(""); ok && len(r.Tools) == 0 && r.Reference.Align == inspection.AlignNone {
 		task.Ignore = train.BlindBoxes(r, size)

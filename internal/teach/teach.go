@@ -104,6 +104,7 @@ func (s *Service) trainAndStore(
 	if err != nil || req.DryRun {
 		return out, err
 	}
+	out.Frames = trained.Frames
 	out.Report = new(trained.Report) // The copy keeps the cached job from holding on to the model's files.
 	trained.Training.Outliers = out.Outliers
 	trained.Training.MissedHeldOut = out.Comparison.GetMissedHeldOut()

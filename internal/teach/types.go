@@ -49,8 +49,9 @@ type Taught struct {
 	// Detector is nil and Detected is zero unless the model is a detector.
 	Detector *assayv1.DetectorReport
 	Detected DetectorFacts
-	// Limits has the range of brightness that admits all examples. It is set only for a classifier of whole images.
-	Limits inspection.ImageLimits
+	// Frames contains the measurements of the learned frames, from which the recipe's image limits come. It is empty if a
+	// surface model is taught again, because a person must agree before a decided image widens a limit.
+	Frames []inspection.ImageFacts
 	// Objects has the sizes that the recipe needs with the new version. It is zero unless the model checks objects.
 	Objects ObjectSizes
 	// Changes has the thresholds that the recipe needs with the new version.

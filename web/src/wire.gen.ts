@@ -2062,26 +2062,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{recipe}/thresholds": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Save thresholds
-         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
-         */
-        post: operations["saveThresholds"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes": {
         parameters: {
             query?: never;
@@ -2160,6 +2140,26 @@ export interface paths {
          * @description Withdraws a recipe from all nodes, by adding a revision that marks it as retired. DraftService.RestoreRelease undoes this.
          */
         post: operations["retireRecipe"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{recipe}/thresholds": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Save thresholds
+         * @description Saves new thresholds as a new revision of the recipe. Returns ABORTED if the recipe or its model has changed since the caller loaded the scores.
+         */
+        post: operations["saveThresholds"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3092,6 +3092,26 @@ export interface paths {
         get: operations["previewProductExport"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/collections/{recipe}/first-recipe": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Propose recipe
+         * @description Returns the first recipe of a new product, from a person's choices and from images of good parts. Nothing is saved.
+         */
+        post: operations["proposeRecipe"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4588,6 +4608,11 @@ export interface components {
             lines: string[];
             /** @description Send this ticket instead of the password to check cheaply that the user is still valid. It grants no access. */
             ticket: string;
+        };
+        ChosenClass: {
+            name?: string;
+            /** @description A part of this class passes. */
+            pass?: boolean;
         };
         /** @description Shows who is reviewing a result. Claims are advisory, and never stop anyone from recording a decision. */
         Claim: {
@@ -7902,6 +7927,54 @@ export interface components {
             /** @description The gross outliers, whether they are included or not. */
             outliers: components["schemas"]["LimitOutlier"][];
         };
+        /** @description A person's choices for a new product. Over HTTP, images of good parts are uploaded beside this message. */
+        ProposeRecipeRequest: {
+            /** @description What is checked. These cards have a model that must be taught: surface, defects, kind, parts and objects. The card model runs an imported model. These take their settings from the first image: level, edge, circle, dimension, count, presence, area, colour, code, print and contrast. Without a card, the recipe has no check yet. */
+            card?: string;
+            /** @description The corners of the area that is checked, in px of the images. By default, the whole image is checked. */
+            region?: components["schemas"]["Point"][];
+            /** @description The ids of images in the product's collection. They give the size of the images, and their boxes of parts stand for the objects of a finder. The limits for these images come from teaching. */
+            items?: string[];
+            /** @description The first image is the product's template, so the recipe names a folder for it. With the card model, each frame is aligned with the template. */
+            template?: boolean;
+            /** @description With the cards objects and contrast, which only find objects: the card that checks each object. It is surface, kind or model. */
+            each?: string;
+            /** @description The objects that the finder has found in a good image. They limit the number of objects, and set their margin. */
+            objects?: components["schemas"]["SeenObject"][];
+            /** @description The classes of the card kind in the order of their numbers, or the labels of an imported model. */
+            classes?: components["schemas"]["ChosenClass"][];
+            /** @description The imported model as NAME or NAME@VERSION, or the model that reads the text of the card print. */
+            model?: string;
+            /**
+             * Format: double
+             * @description The score from which an imported model's defect fails the part. By default, an operator decides from 0.5 on.
+             */
+            threshold?: number;
+            /**
+             * @description The time from one part to the next, which becomes the recipe's budget. The default is two seconds.
+             * @example 1.5s
+             */
+            cycleTime?: string;
+            /**
+             * Format: double
+             * @description The scale of the images, if it is known. A gauge then measures in millimetres.
+             */
+            pxPerMm?: number;
+            /** @description The camera and calibration to assume for the first image, as in TryImageRequest. */
+            optics?: components["schemas"]["Optics"];
+            /** @description The answers to the questions of an earlier response, as in TryImageRequest. */
+            answers?: {
+                [key: string]: string;
+            };
+        };
+        ProposeRecipeResponse: {
+            /** @description The recipe's text. Its tool and its region have the name of the card, unless a model checks the whole image. */
+            yaml: string;
+            /** @description Says why the first image gives no settings for the tool, and what to do. The tool in `yaml` then has settings that a person must complete. */
+            refusal: string;
+            /** @description What the first image leaves open. To answer, repeat the request with `answers`. */
+            questions: components["schemas"]["ProposalQuestion"][];
+        };
         /** @description The new limits of one tool. */
         ProposedLimits: {
             /** @description It is empty for the recipe's image limits, whose keys are in the section `image`. */
@@ -8965,6 +9038,12 @@ export interface components {
             guard: string;
             /** @description If the entry is one object of its image, the object's box in px of the image. */
             object?: components["schemas"]["Box"];
+        };
+        /** @description An object in px of its image. */
+        SeenObject: {
+            box?: components["schemas"]["Box"];
+            /** @description It may be empty. Long objects are turned upright only if they have an outline. */
+            outline?: components["schemas"]["Point"][];
         };
         SelectProductRequest: {
             /** @description Both are required. */
@@ -10258,13 +10337,13 @@ export interface components {
             optics: components["schemas"]["Optics"] | null;
             /** @description The drawings or suggested settings for each region that has a tool. They are returned only if the request sets `sketch` or `propose`. */
             sketches: components["schemas"]["RegionSketch"][];
-            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of its brightness. */
+            /** @description The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has only those of the whole image. */
             readings: components["schemas"]["LimitReading"][];
             /** @description The recipe's tools, so that the client can show the names of their faults. */
             tools: {
                 [key: string]: components["schemas"]["Tool"];
             };
-            /** @description The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty if the image could not be measured. */
+            /** @description The keys of the recipe's section `image` that this recipe would get from this image alone, such as min_mean. It is empty if the image could not be measured. */
             imageLimits: {
                 [key: string]: number;
             };
@@ -10699,6 +10778,7 @@ export type CheckRecipeRequest = components['schemas']['CheckRecipeRequest'];
 export type CheckRecipeResponse = components['schemas']['CheckRecipeResponse'];
 export type CheckUserRequest = components['schemas']['CheckUserRequest'];
 export type CheckUserResponse = components['schemas']['CheckUserResponse'];
+export type ChosenClass = components['schemas']['ChosenClass'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
@@ -10950,6 +11030,8 @@ export type ProposalQuestion = components['schemas']['ProposalQuestion'];
 export type ProposeLimitsForm = components['schemas']['ProposeLimitsForm'];
 export type ProposeLimitsRequest = components['schemas']['ProposeLimitsRequest'];
 export type ProposeLimitsResponse = components['schemas']['ProposeLimitsResponse'];
+export type ProposeRecipeRequest = components['schemas']['ProposeRecipeRequest'];
+export type ProposeRecipeResponse = components['schemas']['ProposeRecipeResponse'];
 export type ProposedLimits = components['schemas']['ProposedLimits'];
 export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
@@ -11034,6 +11116,7 @@ export type SaveThresholdsResponse = components['schemas']['SaveThresholdsRespon
 export type ScoreSource = components['schemas']['ScoreSource'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
+export type SeenObject = components['schemas']['SeenObject'];
 export type SelectProductRequest = components['schemas']['SelectProductRequest'];
 export type SelectProductResponse = components['schemas']['SelectProductResponse'];
 export type SelectionStatus = components['schemas']['SelectionStatus'];
@@ -15538,58 +15621,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    saveThresholds: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                recipe: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["SaveThresholdsRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["SaveThresholdsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            /** @description The recipe or its model has changed. */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     listRecipes: {
         parameters: {
             query?: never;
@@ -15761,6 +15792,58 @@ export interface operations {
                 };
             };
             /** @description The change is not based on the active revision. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    saveThresholds: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SaveThresholdsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SaveThresholdsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The recipe or its model has changed. */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -17590,6 +17673,47 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    proposeRecipe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The product's name. */
+                recipe: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ProposeRecipeRequest"];
+                "multipart/form-data": {
+                    request?: components["schemas"]["ProposeRecipeRequest"];
+                    /** @description Images of good parts, which give the image limits. A tool takes its settings from the first. */
+                    image?: string[];
+                };
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ProposeRecipeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     teachCollection: {

@@ -27,13 +27,12 @@ test('a box that the border has cut says nothing about sizes', () => {
 
 test('teaching adds new counts, keeps typed ones, and drops those of vanished classes', () => {
   const yaml = "classes: {cap: {expect: 5}, old: {expect: 1}, '*': {ignore: true}}\n"
-  const taught = 'image: {max_sharpness: 9}\nclasses: {cap: {expect: 4}, bottle: {expect: 3}}\n'
+  const taught = 'classes: {cap: {expect: 4}, bottle: {expect: 3}}\n'
   const report: Partial<DetectorReport> = {
     classes: { cap: 4, bottle: 3 },
     newCounts: { bottle: 3 },
   }
   assert.deepEqual(parseRecipe(boxes.withTaughtRules(yaml, '', taught, report as DetectorReport)), {
     classes: { cap: { expect: 5 }, bottle: { expect: 3 }, '*': { ignore: true } },
-    image: { max_sharpness: 9 },
   })
 })

@@ -25,7 +25,19 @@ test('typed and taught image limits stay', () => {
   expect(limits.addImageLimits(taught, darker)).toBe(taught)
 })
 
-test('a dark class is admitted, but a black image is not', () => {
-  expect(imageOf(limits.admit(first, darker))).toMatchObject({ min_mean: 39, max_mean: 150 })
-  expect(limits.admit(first, { min_mean: 4, max_mean: 9 })).toBe(first)
+test('the first check replaces the proposed limits, and leaves a typed one', () => {
+  const proposed = 'image: {proposed: {min_mean: 20, min_contrast: 9}}\n'
+  expect(imageOf(limits.withFirstImageLimits(first, proposed))).toEqual({
+    min_mean: 20,
+    min_contrast: 9,
+    proposed: { min_mean: 20, min_contrast: 9 },
+  })
+  const typed = unmark(first, ['image', 'max_mean'])
+  expect(imageOf(limits.withFirstImageLimits(typed, proposed))).toMatchObject({ max_mean: 150 })
+})
+
+test('the editor takes over the limits that teaching has written', () => {
+  const taught =
+    'image: {min_mean: 39, max_mean: 150, max_sharpness: 9, proposed: {min_mean: 39}}\n'
+  expect(imageOf(limits.withTaughtImageLimits(first, taught))).toEqual(imageOf(taught))
 })

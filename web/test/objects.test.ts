@@ -1,28 +1,31 @@
 import { expect, test } from 'vitest'
+import { toolIn } from '../src/console/products/editor/firstRecipe.ts'
 import * as rules from '../src/console/products/editor/objects/rules.ts'
 import * as recipes from '../src/console/products/editor/recipe.ts'
-import { toolPresets } from '../src/console/products/editor/toolKinds.ts'
-import { withoutImageLimits } from '../src/console/products/editor/tools/count/Finder.tsx'
 import { findLabel, sortedRegions } from '../src/console/products/editor/tools/sort/classes.ts'
 import { toggleObject } from '../src/console/teach/BoxEditor.tsx'
 
 const finderAlone = `name: wheels
-image: {size: [640, 480], min_mean: 30, max_mean: 200, proposed: {min_mean: 30, max_mean: 150}}
+image: {size: [640, 480]}
 regions:
   - {name: belt, tool: find, box: [0, 0, 640, 480]}
 tools:
   find: {count: {find_only: true, min_area_px: 900}}
 `
 const box = (x1: number, y1: number, x2: number, y2: number) => ({ x1, y1, x2, y2 })
-const found = [{ box: box(0, 0, 100, 80) }]
+const proposed = `tools:
+  surface: {model: any, classes: {"*": {review_at: 0.5}}}
+  kind: {model: any, sort: []}
+  model: {model: "", classes: {"*": {review_at: 0.5}}}
+`
 const parse = (yaml: string) => recipes.parseRecipe(yaml)!
 const first = (yaml: string) => recipes.shapesOf(parse(yaml))[0]
 const withCheck = (yaml: string, card: string) =>
   rules.addObjectCheck(
     yaml,
     first(yaml),
-    toolPresets.find((it) => it.name === card)!,
-    found,
+    toolIn(proposed, card),
+    { of: 'objects', max: 10, margin_px: 5 },
     [],
   )
 
@@ -60,11 +63,6 @@ test('a model is outdated by another margin, but not by the sizes that teaching 
   expect(crops(yaml.replace('margin_px: 5', 'margin_px: 9'))).not.toBe(crops(yaml))
 })
 
-test('a finder drops the proposed image limits, and keeps a typed one', () => {
-  expect(parse(withoutImageLimits(finderAlone)).image).not.toHaveProperty('min_mean')
-  expect(parse(withoutImageLimits(finderAlone)).image).toHaveProperty('max_mean', 200)
-})
-
 test('of two slanted objects whose boxes overlap, only one has the label and the mark', () => {
   const boxes = [box(0, 0, 100, 100), box(10, 10, 110, 110)]
   const objects = { kind: boxes.map((it) => ({ box: it })) }
@@ -78,22 +76,6 @@ test('of two slanted objects whose boxes overlap, only one has the label and the
   expect(toggleObject(marked, boxes, { x: 30, y: 30 })).toEqual([boxes[1], boxes[0]])
   expect(toggleObject(marked, boxes, { x: 105, y: 105 })).toEqual([])
   expect(toggleObject(marked, boxes, { x: 200, y: 200 })).toEqual(marked)
-})
-
-test('long objects are turned upright for a taught model', () => {
-  const rectangle = (w: number, h: number) => ({
-    box: box(0, 0, w, h),
-    outline: [0, 1, 2, 3].map((i) => ({ x: i % 3 ? w : 0, y: i > 1 ? h : 0 })),
-  })
-  const isUpright = (card: string, object: rules.FoundObject) => {
-    const preset = toolPresets.find((it) => it.name === card)!
-    return /upright/.test(
-      rules.addObjectCheck(finderAlone, first(finderAlone), preset, [object], []),
-    )
-  }
-  expect(isUpright('surface', rectangle(100, 30))).toBe(true)
-  expect(isUpright('surface', rectangle(100, 90))).toBe(false)
-  expect(isUpright('model', rectangle(100, 30))).toBe(false)
 })
 
 test('a range can be typed with one end, and removed again', () => {

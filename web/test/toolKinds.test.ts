@@ -1,11 +1,17 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { texts as editorTexts } from '../src/console/products/editor/i18n/index.ts'
 import { allChecks, outlinesOf, toolKinds } from '../src/console/products/editor/toolKinds.ts'
 
-test.each(toolKinds)('each check of $name has words and a preset', ({ checks, texts, presets }) => {
+test.each(toolKinds)('each check of $name has words', ({ checks, texts }) => {
   const names = new Set(checks.map(({ name }) => name))
   expect(new Set(Object.keys(texts.en.checks))).toEqual(names)
-  expect(new Set(presets.map(({ name, check }) => check ?? name))).toEqual(names)
+})
+
+test('the node writes a first recipe for each check', () => {
+  const file = readFileSync('../internal/teach/firstrecipe/testdata/cards.json', 'utf8')
+  const known = JSON.parse(file) as string[]
+  expect(new Set(allChecks.map(({ name }) => name))).toEqual(new Set(known))
 })
 
 test('no two checks have one name, and the most common check comes first', () => {

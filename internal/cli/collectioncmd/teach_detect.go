@@ -4,47 +4,18 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"image"
 	"io"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach/layout"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-)
-
-// detectorRecipe is the first recipe of a taught detector. Teaching adds the counts and the image limits.
-const detectorRecipe = `# The recipe of a taught detector. docs/reference/recipe.md explains each line.
-name: %q
-image:
-  size: %s
-  refuse_repeated: true
-%sreport_at: 0.1
-max_candidates: %d
-budget: %s
-fallback: REVIEW
-keep: {pass: 1/100}
-spot_check: ` + inspection.TaughtSpotCheck + "\n"
-
-// These are the checks in detectorRecipe for each use.
-const (
-	countChecks   = "model: %q\ndetector: count\nclasses:\n  \"*\": {ignore: true}\n"
-	defectsChecks = "model: %q\ndetector: defects\nclasses:\n  \"*\": {review_at: %g, reject_at: %g}\n"
-	finderChecks  = `regions:
-  - {name: objects, tool: objects, box: [0, 0, %[2]d, %[3]d]}
-  - {name: surface, tool: surface, each: {of: objects, max: %[4]d, margin_px: %[5]d}}
-tools:
-  objects: {model: "%[1]s-objects", detector: finder, classes: {"*": {ignore: true}}}
-  surface: {model: "%[1]s-surface", classes: {"*": {review_at: 0.5}}}
-`
 )
 
 // checkDetectFlags refuses the flags that contradict --detect, or that need it.
@@ -107,7 +78,7 @@ func (t *teaching) detectorUse() (inspection.DetectorUse, error) {
 	return inspection.DetectorCount, nil
 }
 
-// addForDetector adds the images of --detect to the collection, and writes the recipe of a new product. The paths have
+// addForDetector adds the images of --detect to the collection, and gets the recipe of a new product. The paths have
 // the boxes. For a detector of parts, --good and --bad name further images, from which the other checks learn.
 func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload.File, error) {
 	use, err := t.detectorUse()
@@ -123,9 +94,6 @@ func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload
 	} else {
 		labelled, err = t.labels.Read(layout.Request{Paths: paths, Recursive: t.recursive})
 	}
-	if err == nil && t.recipe == nil {
-		err = t.writeDetectorRecipe(use, slices.Concat(boxed.Images, labelled.Images))
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +107,11 @@ func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload
 		printBoxes(t.remarks, boxed)
 		parts, err = t.addParts(ctx, boxed)
 	}
-	return append(files, parts...), err
+	files = append(files, parts...)
+	if err == nil && t.recipe == nil {
+		err = t.teachFirstRecipe(ctx, detectorChoices(use, files))
+	}
+	return files, err
 }
 
 // readParts reads images in which every part has a box. It refuses the boxes that the node would refuse, so that
@@ -216,40 +188,15 @@ func (t *teaching) addParts(ctx context.Context, set layout.Set) ([]upload.File,
 	return uploaded, err
 }
 
-// writeDetectorRecipe makes the request teach a new product with a detector on the whole image.
-func (t *teaching) writeDetectorRecipe(use inspection.DetectorUse, images []layout.Image) error {
-	sizes := map[image.Point]int{}
-	var usual image.Point
-	most, longest := 0, 0.0
-	for _, im := range images {
-		if size, err := (layout.Disk{}).Size(im.Path); err == nil { // The upload reports an unreadable file.
-			if sizes[size]++; sizes[size] > sizes[usual] {
-				usual = size
-			}
-		}
-		most = max(most, len(im.Boxes))
-		for _, b := range im.Boxes {
-			longest = max(longest, b.W(), b.H())
-		}
-	}
-	name := t.req.GetRecipe()
-	size := fmt.Sprintf("[%d, %d]", usual.X, usual.Y)
-	if len(sizes) != 1 && use != inspection.DetectorFinder { // A finder's region needs one size.
-		size = "any"
-	}
-	checks := map[inspection.DetectorUse]string{
-		inspection.DetectorCount:   fmt.Sprintf(countChecks, name),
-		inspection.DetectorDefects: fmt.Sprintf(defectsChecks, name, inspection.DoubtfulScore, inspection.FoundScore),
-		inspection.DetectorFinder: fmt.Sprintf(finderChecks, name, usual.X, usual.Y,
-			min(max(2*most, 10), inspection.MaxObjects), max(int(longest/20), 2)),
+// detectorChoices returns the choices for a new product with a detector on the whole image.
+func detectorChoices(use inspection.DetectorUse, files []upload.File) *assayv1.ProposeRecipeRequest {
+	choices := map[inspection.DetectorUse]*assayv1.ProposeRecipeRequest{
+		inspection.DetectorCount:   {Card: "parts"},
+		inspection.DetectorDefects: {Card: "defects"},
+		inspection.DetectorFinder:  {Card: "objects", Each: "surface"},
 	}[use]
-	budget := cmp.Or(t.cycleTime, 2*time.Second)
-	text := fmt.Appendf(nil, detectorRecipe, name, size, checks, inspection.MaxPartBoxes, budget)
-	r, err := recipe.Parse("the new recipe", text, nil)
-	if err == nil {
-		t.teachRecipe(r, text)
-	}
-	return err
+	choices.Items = proto.MapSlice(files, func(f upload.File) string { return f.Item })
+	return choices
 }
 
 // printDetector reports the test of a detector, and the counts that its recipe has got.

@@ -1,16 +1,13 @@
 package collectioncmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/cli"
@@ -25,18 +22,6 @@ import (
 // allRegions names the subfolder of a class for the images in which every region shows that class.
 const allRegions = "all"
 
-const classifierRecipe = `# The recipe of a taught classifier. docs/reference/recipe.md explains each line.
-name: %[1]q
-model: %[1]q
-sort:
-%[2]sunsure: REVIEW
-plc_values: [{region: ` + inspection.WholeImage + `, value: ` + inspection.ValueClassNumber + `}]
-image: {refuse_repeated: true}
-budget: %[3]s
-fallback: REVIEW
-keep: {pass: 1/100, reduced: true}
-spot_check: ` + inspection.TaughtSpotCheck + "\n"
-
 // addImages adds the images under the paths to the product's collection, as images for teaching.
 func (t *teaching) addImages(ctx context.Context, paths []string) (uploaded []upload.File, err error) {
 	var selection layout.Set
@@ -44,7 +29,7 @@ func (t *teaching) addImages(ctx context.Context, paths []string) (uploaded []up
 	case t.detect:
 		uploaded, err = t.addForDetector(ctx, paths)
 	case t.classes:
-		if selection, err = t.classFolders(paths); err == nil {
+		if selection, err = t.classFolders(ctx, paths); err == nil {
 			uploaded, err = t.addClassified(ctx, selection)
 		}
 	case t.recipe != nil && t.recipe.Classifier != nil:
@@ -168,14 +153,14 @@ func (t *teaching) labelDefects(ctx context.Context, uploaded []upload.File) err
 	return nil
 }
 
-// classFolders returns the images of each class, and writes the recipe of a new classifier.
-func (t *teaching) classFolders(paths []string) (layout.Set, error) {
+// classFolders returns the images of each class, and gets the recipe of a new classifier.
+func (t *teaching) classFolders(ctx context.Context, paths []string) (layout.Set, error) {
 	s, names, err := layout.Classes(layout.Disk{}, paths)
 	if err != nil {
 		return s, upload.AsUsage(err)
 	}
 	if t.recipe == nil {
-		if err := t.writeClassifierRecipe(names); err != nil {
+		if err := t.chooseClasses(ctx, names); err != nil {
 			return s, err
 		}
 	}
@@ -193,8 +178,8 @@ func (t *teaching) classFolders(paths []string) (layout.Set, error) {
 	return s, nil
 }
 
-// writeClassifierRecipe makes the request teach a new product that sorts whole images into the named classes.
-func (t *teaching) writeClassifierRecipe(names []string) error {
+// chooseClasses makes the request teach a new product that sorts whole images into the named classes.
+func (t *teaching) chooseClasses(ctx context.Context, names []string) error {
 	if len(names) < inspection.MinSortClasses {
 		return fmt.Errorf("%w: there are fewer than two subfolders: give one for each class", usage.Err)
 	}
@@ -214,17 +199,17 @@ func (t *teaching) writeClassifierRecipe(names []string) error {
 	if len(t.pass) == 0 {
 		fmt.Fprintln(t.remarks, "Warning: no class passes. Name those that may with --pass, or in the recipe.")
 	}
-	var sort strings.Builder
-	for i, name := range names {
-		fmt.Fprintf(&sort, "  - {name: %q, number: %d, pass: %t}\n", name, i+1, slices.Contains(t.pass, name))
+	choices := &assayv1.ProposeRecipeRequest{Card: "kind"}
+	for _, name := range names {
+		choices.Classes = append(choices.Classes, &assayv1.ChosenClass{Name: name, Pass: slices.Contains(t.pass, name)})
 	}
-	text := fmt.Appendf(nil, classifierRecipe, t.req.GetRecipe(), &sort, cmp.Or(t.cycleTime, 2*time.Second))
-	r, err := recipe.Parse("the new recipe", text, nil)
-	if err != nil {
+	if err := t.teachFirstRecipe(ctx, choices); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.remarks, "The recipe gets these classes:\n%s", &sort)
-	t.teachRecipe(r, text)
+	fmt.Fprintln(t.remarks, "The recipe gets these classes:")
+	for _, c := range t.recipe.Classifier.Classes {
+		fmt.Fprintf(t.remarks, "  - {name: %q, number: %d, pass: %t}\n", c.Name, c.Number, c.Pass)
+	}
 	return nil
 }
 

@@ -26,6 +26,8 @@ func Feature(deps Deps) api.Feature {
 		assayv1.RegisterCollectionServiceServer(h.GRPC, h)
 		teach := api.WithForm(h.Errors, 0, h.handleTeach)
 		h.HTTP.Handle("POST /v1/collections/{recipe}/teach", httpjson.LongRunning(h.Errors, teach))
+		propose := api.WithForm(h.Errors, h.MaxImageBytes, h.handleProposeRecipe)
+		h.HTTP.Handle("POST /v1/collections/{recipe}/first-recipe", httpjson.LongRunning(h.Errors, propose))
 	}}
 }
 

@@ -16,7 +16,6 @@ const (
 	maxMean      = "image.max_mean"
 	minContrast  = "image.min_contrast"
 	minSharpness = "image.min_sharpness"
-	maxSharpness = "image.max_sharpness"
 	areaPx       = "reference.area_px"
 	lengthPx     = "reference.length_px"
 )
@@ -63,7 +62,9 @@ func imageMeasurements(l inspection.ImageLimits, f inspection.ImageFacts) (all [
 	}
 	atLeast(minMean, f.Mean, l.MinMean)
 	atLeast(minContrast, f.Contrast, l.MinContrast)
-	atLeast(minSharpness, f.Sharpness, l.MinSharpness)
+	if share := l.SharpnessShare(f); share > 0 {
+		atLeast(minSharpness, f.Sharpness/share, l.MinSharpness)
+	}
 	if l.MaxMean != nil {
 		all = append(all, measurement{maxMean, f.Mean, interval{math.Inf(-1), *l.MaxMean}})
 	}

@@ -234,6 +234,7 @@ func (d Deps) teachTool(
 	if err := fitToDetector(&made, resolved.Recipe, tool, req.Base); err != nil {
 		return made, err
 	}
+	fitImageLimits(&made, resolved.Recipe, tool, req.Base == nil)
 	if slices.Contains(missing, req.Name) {
 		return made, fitToFirstVersion(&made, resolved.Recipe)
 	}
@@ -278,31 +279,11 @@ func writeObjectSizes(made *teach.Taught, r *inspection.Recipe, model string) (e
 func fitToFirstVersion(made *teach.Taught, r *inspection.Recipe) (err error) {
 	made.Changes = nil
 	made.RejectNotes = nil
-	if made.Limits.MinMean != nil && r.Image.MinMean == nil && r.Image.MaxMean == nil {
-		addBrightnessLimits(made)
-	}
 	if made.Report == nil || r.Budget >= min(2*made.Report.Choice.PartTime, made.Report.Choice.Budget) {
 		return nil
 	}
 	made.Recipe.YAML, err = recipe.SetBudget(made.Recipe.YAML, made.Report.Choice.Budget)
 	return err
-}
-
-// addBrightnessLimits writes the image limits of a new classifier into its recipe, so that a failed lamp does not count
-// as a run of bad parts. If the recipe has no section `image` to edit, a note names the limits instead.
-func addBrightnessLimits(made *teach.Taught) {
-	lowest, highest := *made.Limits.MinMean, *made.Limits.MaxMean
-	text, err := recipe.SetLimit(made.Recipe.YAML, maxMean, highest)
-	if err == nil {
-		text, err = recipe.SetLimit(text, minMean, lowest)
-	}
-	if err != nil {
-		const format = "The recipe has no image limits, so it would not notice a failed lamp. " +
-			"Add image: {min_mean: %g, max_mean: %g}"
-		made.Notes = append(made.Notes, fmt.Sprintf(format, lowest, highest))
-		return
-	}
-	made.Recipe.YAML = text
 }
 
 // toolToTeach returns the named tool, or else a tool of the recipe's only model that is taught or still missing.

@@ -21,11 +21,8 @@ type AlignOptions struct {
 	Box image.Rectangle
 }
 
-// The names of the tool and the region in the recipe of a product that is taught with a box.
-const (
-	boxTool   = "surface"
-	boxRegion = "box"
-)
+// BoxRegion is the name of the region in the recipe of a product that is taught with a box.
+const BoxRegion = "box"
 
 // boxAlignment returns the alignment for o.Box. The error wraps inspection.ErrInvalid.
 func boxAlignment(good iter.Seq2[GoodImage, error], o AlignOptions) (Alignment, error) {

@@ -277,7 +277,7 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	}
 	m.Skipped = append(m.Skipped, c.skipped...)
 	if !a.Box.Empty() {
-		m.region = boxRegion
+		m.region = BoxRegion
 	}
 	for i, im := range m.Images {
 		m.Images[i].cut = &cut{pose: c.poses[im.Name], template: m.Frames[0]}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/teach/firstrecipe"
 )
 
 // modelOfScenes returns a Model with ten good and two bad training images of 128 x 128 pixels, drawn by `grey`. One bad
@@ -58,7 +59,6 @@ func TestBackground(t *testing.T) {
 
 func TestAnOutlineHidesTheBackgroundAndNothingInside(t *testing.T) {
 	size := inspection.Size{Width: 300, Height: 200}
-	limits := inspection.ImageLimits{Size: map[string]inspection.Size{"*": size}}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 40 {
 		var outline []inspection.Point
@@ -74,7 +74,13 @@ func TestAnOutlineHidesTheBackgroundAndNothingInside(t *testing.T) {
 		for i, piece := range Outside(outline, size) {
 			regions = append(regions, inspection.Region{Name: fmt.Sprint("r", i), Polygon: piece})
 		}
-		r, err := recipe.Parse("r", []byte(RecipeText("part", limits, regions, Alignment{}, Choice{})), nil)
+		req := firstrecipe.Request{Name: "part", Card: firstrecipe.Surface, Excluded: regions}
+		req.Sizes = []inspection.Size{size}
+		first, err := firstrecipe.Propose(t.Context(), req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := recipe.Parse("r", []byte(first.YAML), nil)
 		if err != nil {
 			t.Fatalf("outline %v: %v", hull, err)
 		}

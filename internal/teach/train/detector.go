@@ -197,12 +197,13 @@ func isUnlit(f inspection.ImageFacts) bool {
 
 // chooseInput chooses the size of the model's input and the filter for resizing, and describes the objects' sizes.
 func (m *DetectorModel) chooseInput(side int) error {
-	const maxSide, sameSize = 1440, 1.05
+	const maxSide = 1440
 	if side != 0 && (side < graph.MinSide || side > maxSide) {
 		return fmt.Errorf("%w: an input size of %d px: want %d to %d for a detector",
 			inspection.ErrInvalid, side, graph.MinSide, maxSide)
 	}
-	var ratios, heights, shares, widthsPx, heightsPx []float64
+	var ratios, heights, shares []float64
+	var whole []inspection.Box
 	for _, x := range m.Images {
 		w, h := float64(x.size.Width), float64(x.size.Height)
 		ratios = append(ratios, w/h)
@@ -210,9 +211,8 @@ func (m *DetectorModel) chooseInput(side int) error {
 		for _, part := range x.Boxes {
 			b := part.Box
 			shares = append(shares, b.W()*b.H()/(w*h))
-			if b.X1 > 0 && b.Y1 > 0 && b.X2 < w && b.Y2 < h { // The border may have cut any other box.
-				widthsPx = append(widthsPx, b.W())
-				heightsPx = append(heightsPx, b.H())
+			if b.IsWholeIn(x.size) {
+				whole = append(whole, b)
 			}
 		}
 	}
@@ -223,8 +223,7 @@ func (m *DetectorModel) chooseInput(side int) error {
 	}
 	m.Choice = Choice{Grade: graph.Standard, Size: size}
 	m.ObjectPx = math.Sqrt(share * float64(size.Width*size.Height))
-	isUniform := func(sides []float64) bool { return len(sides) > 1 && slices.Max(sides) <= sameSize*slices.Min(sides) }
-	m.SameSize = isUniform(widthsPx) && isUniform(heightsPx)
+	m.SameSize = inspection.HaveOneSize(whole)
 	m.filter = models.Area
 	if float64(size.Height) >= vision.Median(heights) { // Averaging would enlarge each pixel to a visible block.
 		m.filter = models.Linear

@@ -360,13 +360,6 @@ func (m *Model) Files() map[string][]byte {
 	return files
 }
 
-// Limits derives a recipe's image limits, such as the brightness range, from the learned images. Excluded outliers,
-// such as an empty fixture, do not widen the limits.
-func (m *Model) Limits() inspection.ImageLimits {
-	limits := inspection.LimitsFor(slices.Collect(maps.Values(m.facts)))
-	// m.Frames lists the sizes of all images, even excluded outliers. If there is more than one size, accept any.
-	if len(m.Frames) > 1 {
-		limits.Size = map[string]inspection.Size{"*": {}}
-	}
-	return limits
-}
+// Facts returns the measurements of the learned images. It leaves out the excluded outliers, such as an empty fixture,
+// so that they do not widen a recipe's image limits.
+func (m *Model) Facts() []inspection.ImageFacts { return slices.Collect(maps.Values(m.facts)) }

@@ -3,12 +3,9 @@ package worker
 import (
 	"context"
 	"fmt"
-	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/autolimit"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/models"
 )
@@ -66,66 +63,8 @@ func (t *TrainTask) trainClassifier(ctx context.Context, cfg train.Config, image
 	if m.LessAccurate() && t.Grade == "" {
 		out.Report.Choice.Fallback = train.NoBackbone
 	}
-	if t.For.Classifier != nil {
-		taught := slices.DeleteFunc(
-			slices.Clone(t.New),
-			func(e Example) bool { return out.Sorted.Answers[e.Key()] == "" },
-		)
-		if out.Limits, err = brightnessLimits(ctx, cfg, taught, images); err != nil {
-			return out, err
-		}
-	}
 	out.Files, out.Training, err = m.Version(ctx, cfg, models.Training{Side: t.Side}, origins)
 	return out, err
-}
-
-// brightnessLimits returns wide limits for the mean brightness of a frame. They admit the examples of every class, so
-// that an empty nest that is a class of its own still counts as a fault of the part.
-func brightnessLimits(
-	ctx context.Context,
-	cfg train.Config,
-	examples []Example,
-	images Source,
-) (limits inspection.ImageLimits, _ error) {
-	frames, err := measureFrames(ctx, cfg, examples, images)
-	lowest, highest := float64(math.MaxUint8), 0.0
-	for _, facts := range frames {
-		own := autolimit.FirstImageLimits(&facts)
-		lowest = min(lowest, own["min_mean"])
-		highest = max(highest, own["max_mean"])
-	}
-	return inspection.ImageLimits{MinMean: &lowest, MaxMean: &highest}, err
-}
-
-// measureFrames measures the whole frame of each example.
-func measureFrames(
-	ctx context.Context,
-	cfg train.Config,
-	examples []Example,
-	images Source,
-) (frames []inspection.ImageFacts, _ error) {
-	w, err := imaging.NewWorker(cfg.Limits)
-	if err != nil {
-		return nil, err
-	}
-	defer w.Close()
-	pixels := imaging.NewImage()
-	defer pixels.Close()
-	for _, e := range examples {
-		im, err := images(ctx, string(e.ID))
-		if err == nil {
-			err = w.Decode(im, imaging.Gray, pixels)
-		}
-		if err != nil {
-			return nil, err
-		}
-		facts, err := w.Measure(pixels)
-		if err != nil {
-			return nil, err
-		}
-		frames = append(frames, facts)
-	}
-	return frames, nil
 }
 
 // ofExpectedSize returns a Source that refuses an image of another size than r expects, because r's regions would cut

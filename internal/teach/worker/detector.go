@@ -4,7 +4,6 @@ import (
 	"context"
 	"image"
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -18,8 +17,6 @@ type Detected struct {
 	Learned map[string][]inspection.PartBox // Learned has the boxes within each example that was learned.
 	HeldOut map[string]train.HeldOutBoxes
 	Skipped map[string]string // Skipped says why each of the other examples was left out.
-	// Frames contains the measurements of the frames that were learned.
-	Frames []inspection.ImageFacts
 	// The other fields are as in train.DetectorModel.
 	Classes                     map[string]int
 	Confused                    [][2]string
@@ -52,13 +49,6 @@ func (t *TrainTask) trainDetector(ctx context.Context, cfg train.Config, images 
 	}
 	out.Detected = t.describeDetector(m)
 	out.Report.Choice = m.Choice
-	learned := slices.DeleteFunc(slices.Clone(t.New), func(e Example) bool {
-		_, isSkipped := out.Detected.Skipped[e.Key()]
-		return isSkipped
-	})
-	if out.Detected.Frames, err = measureFrames(ctx, cfg, learned, images); err != nil {
-		return out, err
-	}
 	training := models.Training{Background: models.BackgroundIn(t.For, t.Model), Side: t.Side}
 	if t.Detector == inspection.DetectorDefects {
 		training.HeldOut = recordHeldOutDefects(m, origins)

@@ -141,7 +141,10 @@ func (t *TrainTask) describe(
 			out.Outliers = append(out.Outliers, p.Name)
 		}
 	}
-	out.Limits = m.Limits()
+	if t.For == nil {
+		out.Frames = m.Facts()
+		out.Sizes = m.Frames
+	}
 	out.Hidden = m.Hidden
 	if t.For == nil && !t.DryRun {
 		out.Alignment, err = out.Alignment.WithReference(cfg, m, req.Good)

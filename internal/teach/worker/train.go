@@ -45,6 +45,8 @@ type TrainTask struct {
 	Objects map[string]FoundObjects
 	// ExtraRuns is the number of model runs that the objects of a typical part add to train.RunsPerPart.
 	ExtraRuns int
+	// SkipsFrames leaves Trained.Frames empty, which saves decoding each image once more.
+	SkipsFrames bool
 
 	cuts *cutState
 	// placements records where each cropped image lies in its frame. It is keyed by Frame.Key.
@@ -107,11 +109,14 @@ type Trained struct {
 	// Screened contains the score and warnings of each image, in the order of TrainTask.New.
 	Screened  []ScreenedImage
 	Report    Report
-	Limits    inspection.ImageLimits
 	Hidden    float64 // Hidden is the fraction of the image that the model ignores, from 0 to 1.
 	Alignment train.Alignment
-	Sorted    Sorted   // Sorted is set for a classifier, together with Report.Choice.
-	Detected  Detected // Detected is set for a detector, together with Report.Choice.
+	// Frames contains the measurements of the learned frames. Sizes is set for a new product, and has each size among its
+	// images, even among those that were left out.
+	Frames   []inspection.ImageFacts
+	Sizes    []inspection.Size
+	Sorted   Sorted   // Sorted is set for a classifier, together with Report.Choice.
+	Detected Detected // Detected is set for a detector, together with Report.Choice.
 }
 
 // trainingSet contains the worker's bookkeeping for the images of a train.Request.
@@ -179,7 +184,20 @@ func (t *TrainTask) addImages(ctx context.Context, cfg train.Config, req *train.
 	return set
 }
 
-func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, choose Chooser) (out Trained, err error) {
+func (t *TrainTask) run(ctx context.Context, cfg train.Config, images Source, choose Chooser) (Trained, error) {
+	out, err := t.train(ctx, cfg, images, choose)
+	if err == nil && t.For != nil && !t.DryRun && !t.SkipsFrames {
+		out.Frames, err = t.measureFrames(ctx, cfg, out, images)
+	}
+	return out, err
+}
+
+func (t *TrainTask) train(
+	ctx context.Context,
+	cfg train.Config,
+	images Source,
+	choose Chooser,
+) (out Trained, err error) {
 	req := train.Request{Options: t.Options, Backbone: t.Backbone, Unbinned: t.Unbinned}
 	t.placements = map[string]placement{}
 	t.cuts = &cutState{cache: cfg.Cache, cutters: map[string]*train.Cutter{}}

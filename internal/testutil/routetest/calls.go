@@ -86,6 +86,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ProductService/CancelTeaching",
 	"POST /v1/recipes/check", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
 	"POST /v1/part-box",
+	"/assay.v1.CollectionService/ProposeRecipe", "POST /v1/collections/{recipe}/first-recipe",
 	"POST /v1/recipes/fit",
 	"POST /v1/recipes/limits",
 	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",

@@ -2921,7 +2921,7 @@ var File_assay_v1_collections_proto protoreflect.FileDescriptor
 
 const file_assay_v1_collections_proto_rawDesc = "" +
 	"\n" +
-	"\x1aassay/v1/collections.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x17assay/v1/testsets.proto\x1a\x19assay/v1/thresholds.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x80\x01\n" +
+	"\x1aassay/v1/collections.proto\x12\bassay.v1\x1a\x1bassay/v1/first_recipe.proto\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x17assay/v1/testsets.proto\x1a\x19assay/v1/thresholds.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x80\x01\n" +
 	"\x14GetCollectionRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
 	"\x05draft\x18\x02 \x01(\tR\x05draft\x12\x1b\n" +
@@ -3202,12 +3202,13 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x17TEST_OUTCOME_NOT_JUDGED\x10\x03\x12\x1b\n" +
 	"\x17TEST_OUTCOME_UNLABELLED\x10\x04\x12\x18\n" +
 	"\x14TEST_OUTCOME_PENDING\x10\x05\x12\x18\n" +
-	"\x14TEST_OUTCOME_CORRECT\x10\x062\x93\b\n" +
+	"\x14TEST_OUTCOME_CORRECT\x10\x062\xed\b\n" +
 	"\x11CollectionService\x12z\n" +
 	"\rGetCollection\x12\x1e.assay.v1.GetCollectionRequest\x1a\x1f.assay.v1.GetCollectionResponse\"(\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1a\x12\x18/v1/collections/{recipe}\x12\x83\x01\n" +
 	"\x0eTestCollection\x12\x1f.assay.v1.TestCollectionRequest\x1a .assay.v1.TestCollectionResponse\".\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/collections/{recipe}/test\x12\x89\x01\n" +
 	"\x13GetCollectionScores\x12$.assay.v1.GetCollectionScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"/\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02!\x12\x1f/v1/collections/{recipe}/scores\x12\x95\x01\n" +
-	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12^\n" +
+	"\x12TryCollectionImage\x12#.assay.v1.TryCollectionImageRequest\x1a\x1a.assay.v1.TryImageResponse\">\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x020\x12./v1/collections/{recipe}/images/{id}/judgement\x12X\n" +
+	"\rProposeRecipe\x12\x1e.assay.v1.ProposeRecipeRequest\x1a\x1f.assay.v1.ProposeRecipeResponse\"\x06\x8a\xb5\x18\x02\b\t\x12^\n" +
 	"\x0fTeachCollection\x12 .assay.v1.TeachCollectionRequest\x1a!.assay.v1.TeachCollectionResponse\"\x06\x8a\xb5\x18\x02\b\t\x12s\n" +
 	"\fLabelFolders\x12\x1d.assay.v1.LabelFoldersRequest\x1a\x1e.assay.v1.LabelFoldersResponse\"$\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/v1/folder-labels\x12}\n" +
 	"\vWidenLimits\x12\x1c.assay.v1.WidenLimitsRequest\x1a\x1d.assay.v1.WidenLimitsResponse\"1\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/collections/{recipe}/widen\x12\x83\x01\n" +
@@ -3278,8 +3279,10 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	(*RuleChange)(nil),                 // 47: assay.v1.RuleChange
 	(*PartBox)(nil),                    // 48: assay.v1.PartBox
 	(*LabelledFile)(nil),               // 49: assay.v1.LabelledFile
-	(*GetScoresResponse)(nil),          // 50: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 51: assay.v1.TryImageResponse
+	(*ProposeRecipeRequest)(nil),       // 50: assay.v1.ProposeRecipeRequest
+	(*GetScoresResponse)(nil),          // 51: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 52: assay.v1.TryImageResponse
+	(*ProposeRecipeResponse)(nil),      // 53: assay.v1.ProposeRecipeResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
@@ -3337,20 +3340,22 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	8,  // 52: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
 	10, // 53: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
 	11, // 54: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	12, // 55: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	29, // 56: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
-	24, // 57: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	27, // 58: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 59: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 60: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	50, // 61: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	51, // 62: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	14, // 63: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	31, // 64: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
-	25, // 65: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	28, // 66: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	59, // [59:67] is the sub-list for method output_type
-	51, // [51:59] is the sub-list for method input_type
+	50, // 55: assay.v1.CollectionService.ProposeRecipe:input_type -> assay.v1.ProposeRecipeRequest
+	12, // 56: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	29, // 57: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
+	24, // 58: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	27, // 59: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 60: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 61: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	51, // 62: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	52, // 63: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	53, // 64: assay.v1.CollectionService.ProposeRecipe:output_type -> assay.v1.ProposeRecipeResponse
+	14, // 65: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	31, // 66: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
+	25, // 67: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	28, // 68: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	60, // [60:69] is the sub-list for method output_type
+	51, // [51:60] is the sub-list for method input_type
 	51, // [51:51] is the sub-list for extension type_name
 	51, // [51:51] is the sub-list for extension extendee
 	0,  // [0:51] is the sub-list for field type_name
@@ -3361,6 +3366,7 @@ func file_assay_v1_collections_proto_init() {
 	if File_assay_v1_collections_proto != nil {
 		return
 	}
+	file_assay_v1_first_recipe_proto_init()
 	file_assay_v1_options_proto_init()
 	file_assay_v1_products_proto_init()
 	file_assay_v1_testsets_proto_init()

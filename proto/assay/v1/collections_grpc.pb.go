@@ -23,6 +23,7 @@ const (
 	CollectionService_TestCollection_FullMethodName      = "/assay.v1.CollectionService/TestCollection"
 	CollectionService_GetCollectionScores_FullMethodName = "/assay.v1.CollectionService/GetCollectionScores"
 	CollectionService_TryCollectionImage_FullMethodName  = "/assay.v1.CollectionService/TryCollectionImage"
+	CollectionService_ProposeRecipe_FullMethodName       = "/assay.v1.CollectionService/ProposeRecipe"
 	CollectionService_TeachCollection_FullMethodName     = "/assay.v1.CollectionService/TeachCollection"
 	CollectionService_LabelFolders_FullMethodName        = "/assay.v1.CollectionService/LabelFolders"
 	CollectionService_WidenLimits_FullMethodName         = "/assay.v1.CollectionService/WidenLimits"
@@ -46,6 +47,10 @@ type CollectionServiceClient interface {
 	GetCollectionScores(ctx context.Context, in *GetCollectionScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(ctx context.Context, in *TryCollectionImageRequest, opts ...grpc.CallOption) (*TryImageResponse, error)
+	// Returns the first recipe of a new product, with its guards and image limits. Nothing is saved: teach the recipe with
+	// TeachCollection if it has a model to teach, or else save it as a draft. Over HTTP, use
+	// POST /v1/collections/{recipe}/first-recipe, which also takes images.
+	ProposeRecipe(ctx context.Context, in *ProposeRecipeRequest, opts ...grpc.CallOption) (*ProposeRecipeResponse, error)
 	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
 	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
 	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
@@ -110,6 +115,16 @@ func (c *collectionServiceClient) TryCollectionImage(ctx context.Context, in *Tr
 	return out, nil
 }
 
+func (c *collectionServiceClient) ProposeRecipe(ctx context.Context, in *ProposeRecipeRequest, opts ...grpc.CallOption) (*ProposeRecipeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProposeRecipeResponse)
+	err := c.cc.Invoke(ctx, CollectionService_ProposeRecipe_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *collectionServiceClient) TeachCollection(ctx context.Context, in *TeachCollectionRequest, opts ...grpc.CallOption) (*TeachCollectionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TeachCollectionResponse)
@@ -167,6 +182,10 @@ type CollectionServiceServer interface {
 	GetCollectionScores(context.Context, *GetCollectionScoresRequest) (*GetScoresResponse, error)
 	// Judges one image now, and returns its heatmap and its measured values. Nothing is recorded.
 	TryCollectionImage(context.Context, *TryCollectionImageRequest) (*TryImageResponse, error)
+	// Returns the first recipe of a new product, with its guards and image limits. Nothing is saved: teach the recipe with
+	// TeachCollection if it has a model to teach, or else save it as a draft. Over HTTP, use
+	// POST /v1/collections/{recipe}/first-recipe, which also takes images.
+	ProposeRecipe(context.Context, *ProposeRecipeRequest) (*ProposeRecipeResponse, error)
 	// Teaches a model from the images that a collection has for teaching, and saves a draft that would activate the new
 	// version. This is the only call that teaches, be it a new product, a classifier, or a model that is taught again.
 	// ProductService reports the progress, and can stop the job. Over HTTP, use POST /v1/collections/{recipe}/teach.
@@ -202,6 +221,9 @@ func (UnimplementedCollectionServiceServer) GetCollectionScores(context.Context,
 }
 func (UnimplementedCollectionServiceServer) TryCollectionImage(context.Context, *TryCollectionImageRequest) (*TryImageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TryCollectionImage not implemented")
+}
+func (UnimplementedCollectionServiceServer) ProposeRecipe(context.Context, *ProposeRecipeRequest) (*ProposeRecipeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ProposeRecipe not implemented")
 }
 func (UnimplementedCollectionServiceServer) TeachCollection(context.Context, *TeachCollectionRequest) (*TeachCollectionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TeachCollection not implemented")
@@ -308,6 +330,24 @@ func _CollectionService_TryCollectionImage_Handler(srv interface{}, ctx context.
 	return interceptor(ctx, in, info, handler)
 }
 
+func _CollectionService_ProposeRecipe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProposeRecipeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CollectionServiceServer).ProposeRecipe(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CollectionService_ProposeRecipe_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CollectionServiceServer).ProposeRecipe(ctx, req.(*ProposeRecipeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _CollectionService_TeachCollection_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(TeachCollectionRequest)
 	if err := dec(in); err != nil {
@@ -402,6 +442,10 @@ var CollectionService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TryCollectionImage",
 			Handler:    _CollectionService_TryCollectionImage_Handler,
+		},
+		{
+			MethodName: "ProposeRecipe",
+			Handler:    _CollectionService_ProposeRecipe_Handler,
 		},
 		{
 			MethodName: "TeachCollection",

@@ -479,12 +479,12 @@ type TryImageResponse struct {
 	// `sketch` or `propose`.
 	Sketches []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
 	// The numbers for a ProposeLimitsRequest, if the request sets `readings`. An image that was refused as a whole has
-	// only those of its brightness.
+	// only those of the whole image.
 	Readings []*LimitReading `protobuf:"bytes,30,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The recipe's tools, so that the client can show the names of their faults.
 	Tools map[string]*Tool `protobuf:"bytes,31,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The keys of the recipe's section `image` that a new product would get from this image, such as min_mean. It is empty
-	// if the image could not be measured.
+	// The keys of the recipe's section `image` that this recipe would get from this image alone, such as min_mean. It is
+	// empty if the image could not be measured.
 	ImageLimits map[string]float64 `protobuf:"bytes,90,rep,name=image_limits,json=imageLimits,proto3" json:"image_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// If the request names a test item, the verdict by which CollectionService would count that image. It differs from
 	// the judgement's verdict if the image has a held-out score, or if a bad image is stopped only for another fault than

@@ -86,6 +86,7 @@ func TestTaughtCountFailsAPartTooFewAndTravels(t *testing.T) {
 	l.wantDiscs(21, withHole(21)[:2], inspection.Fail)
 	l.wantDiscs(22, threeDiscs(22), inspection.Fail)
 	l.wantBlindImagesStopped()
+	l.wantBlurNamed(withHole(30))
 
 	// Without --detect, the same files would label every image bad.
 	if _, errs, status := l.Assay(
@@ -149,6 +150,7 @@ func TestTaughtFinderHandsItsObjectsOn(t *testing.T) {
 		}
 	}
 	l.wantBlindImagesStopped()
+	l.wantBlurNamed(threeDiscs(30))
 }
 
 func TestTaughtDefectsFailAPart(t *testing.T) {
@@ -173,4 +175,5 @@ func TestTaughtDefectsFailAPart(t *testing.T) {
 		t.Errorf("got %+v, want one hole", j.Called())
 	}
 	l.wantBlindImagesStopped()
+	l.wantBlurNamed(withHole(30))
 }

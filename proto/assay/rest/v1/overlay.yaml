@@ -498,6 +498,18 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/FindPartForm" } }
+  proposeRecipe:
+    requestBody:
+      content:
+        multipart/form-data:
+          schema:
+            type: object
+            properties:
+              request: { $ref: "#/components/schemas/ProposeRecipeRequest" }
+              image:
+                description: Images of good parts, which give the image limits. A tool takes its settings from the first.
+                type: array
+                items: { type: string, format: binary }
   teachCollection:
     requestBody:
       content:

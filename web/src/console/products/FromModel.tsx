@@ -1,6 +1,5 @@
 // Makes a product of an uploaded model.
 import { useEffect, useMemo, useState } from 'react'
-import { stringify } from 'yaml'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { modelTitle } from '../../i18n/index.ts'
@@ -11,7 +10,7 @@ import { Card, ErrorText, Field, Loaded, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { addImageLimits, admit, imageLimitsOf } from './editor/imageLimits.ts'
+import { askFirstRecipe } from './editor/firstRecipe.ts'
 import { keyOf } from './editor/recipe.ts'
 import { texts } from './i18n/index.ts'
 import { parse, valueAt } from './editor/yamlEdit.ts'
@@ -22,8 +21,6 @@ import { toTemplateFile } from './try/formats.ts'
 import { useAnswer } from './try/useAnswer.ts'
 import { TrialView, useTrial } from './try/TryPanel.tsx'
 
-/** How far a part may lie from its reference, until the engineer changes the recipe. */
-const maxShiftPx = 32
 const maxGoldenImages = 16
 const maxGoldenBytes = 8 << 20
 /** A first guess, which the form shows. */
@@ -41,13 +38,6 @@ function goldenSamples(judged: Judged[]): File[] {
   const bad = usable.filter(({ verdict }) => verdict !== 'PASS')
   const inTurn = usable.flatMap((_, i) => [bad[i], good[i]]).filter(Boolean)
   return inTurn.slice(0, maxGoldenImages).map(({ file }) => file)
-}
-
-/** Adds image limits that admit the good image, if there is one, and the samples. */
-async function withImageLimits(yaml: string, good: File | undefined, judged: Judged[]) {
-  const samples = judged.flatMap(({ light }) => (light ? [light.limits] : []))
-  const brightest = samples.toSorted((a, b) => b.min_mean - a.min_mean)[0] ?? {}
-  return samples.reduce(admit, addImageLimits(yaml, good ? await imageLimitsOf(good) : brightest))
 }
 
 interface Props {
@@ -103,36 +93,31 @@ function Form({
   )
   const templates = reference ? [{ name: reference.name, file: reference }] : []
 
-  const recipeText = (product: string, budget: number) =>
-    stringify({
-      name: product,
-      model: model.ref.name,
-      reference: reference && {
-        folder: `${product}-template`,
-        align: 'translation',
-        max_shift_px: maxShiftPx,
-      },
-      classes: {
-        ...Object.fromEntries(good.map((it) => [it, { ignore: true }])),
-        '*': { review_at: Number(threshold), reject_at: Number(threshold) },
-      },
-      report_at: Math.max(0.05, Number(valueAt(manifest, ['output', 'score_floor']) ?? 0)),
-      budget: `${budget}ms`,
-      fallback: 'REVIEW',
-    })
-  const subject = useMemo(
-    () => ({ yaml: recipeText(model.ref.name, budgetFor([])), templates, models: [label] }),
-    [threshold, good, reference],
+  const choicesFor = (judged: Judged[]) => ({
+    card: 'model',
+    model: label,
+    template: Boolean(reference),
+    classes: good.map((it) => ({ name: it, pass: true })),
+    threshold: Number(threshold),
+    cycleTime: `${budgetFor(judged) / 1000}s`,
+  })
+  // Without images, the recipe has no image limits, so the model judges every sample.
+  const askSubject = async (signal: AbortSignal) => {
+    const { yaml } = await askFirstRecipe(model.ref.name, choicesFor([]), [], signal)
+    return { yaml, templates, models: [label] }
+  }
+  const subject = useAnswer(
+    useMemo(
+      () => (needsReference && !reference ? undefined : askSubject),
+      [threshold, good, reference],
+    ),
   )
-  const trial = useTrial(
-    needsReference && !reference ? undefined : subject,
-    { reference: templates.map(keyOf)[0] },
-    300,
-  )
+  const trial = useTrial(subject.value, { reference: subject.value?.templates.map(keyOf)[0] }, 300)
   useEffect(() => {
     if (goodImage && !needsReference && !trial.image) trial.choose([{ file: goodImage }])
   }, [])
-  const { judged, pending } = trial.strip
+  const { judged } = trial.strip
+  const pending = trial.strip.pending || subject.pending
   const golden = goldenSamples(judged)
 
   const create = () =>
@@ -145,11 +130,12 @@ function Form({
         ...work,
       })
       setStep(1)
-      const yaml = await withImageLimits(
-        recipeText(name, budgetFor(judged)),
-        reference ?? goodImage,
-        judged,
-      )
+      const readable = judged.filter(({ verdict }) => verdict !== 'UNDETERMINED')
+      const samples = [
+        reference ?? goodImage ?? [],
+        readable.flatMap(({ image }) => ('file' in image ? image.file : [])),
+      ].flat()
+      const { yaml } = await askFirstRecipe(name, choicesFor(judged), samples, signal)
       const change = {
         recipes: [{ yaml }],
         models: [`${model.ref.name}@${added.model!.version}`],
@@ -228,7 +214,7 @@ function Form({
           {!pending && golden.length > 0 && passed * called === 0 && (
             <Note tone="warning">{text.oneSided}</Note>
           )}
-          <ErrorText error={request.error || referenceError} />
+          <ErrorText error={request.error || referenceError || subject.error} />
           {request.busy ? (
             <UploadSteps
               uploaded={request.uploaded}
@@ -239,7 +225,9 @@ function Form({
           ) : (
             <button
               className="button-primary"
-              disabled={!name || isTaken || pending || golden.length === 0}
+              disabled={
+                !name || isTaken || pending || Boolean(subject.error) || golden.length === 0
+              }
               onClick={create}
             >
               {text.create}

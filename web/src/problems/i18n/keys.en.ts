@@ -66,6 +66,7 @@ export const keys = byValue({
   max_mean: 'highest brightness',
   min_contrast: 'lowest contrast',
   min_sharpness: 'lowest sharpness',
+  min_sharpness_from_contrast: 'contrast from which the lowest sharpness holds',
   max_sharpness: 'highest sharpness',
   sharpness_scale: 'scale of the sharpness',
   refuse_repeated: 'refuse a repeated image',

@@ -68,6 +68,7 @@ export const keys: typeof en = {
   max_mean: '最高亮度',
   min_contrast: '最低对比度',
   min_sharpness: '最低清晰度',
+  min_sharpness_from_contrast: '最低清晰度完全适用的对比度',
   max_sharpness: '最高清晰度',
   sharpness_scale: '清晰度的测量尺度',
   refuse_repeated: '拒绝重复图像',

@@ -10,7 +10,7 @@ import { useEditing } from './context.ts'
 import { texts } from './i18n/index.ts'
 import { FirstQuestion } from './Questions.tsx'
 import { boxOutline, isLocator, modelOf, textAt, toolsOf } from './recipe.ts'
-import { checkNamed, checksOf, outlinesOf, toolPresets } from './toolKinds.ts'
+import { checkNamed, checksOf, outlinesOf } from './toolKinds.ts'
 import { texts as countTexts } from './tools/count/i18n/index.ts'
 import { PackChoice, PackOffer } from './tools/count/Pack.tsx'
 import { texts as printTexts } from './tools/text/i18n/index.ts'
@@ -114,7 +114,8 @@ function Placing({ bench, hasTitle }: { bench: Bench; hasTitle?: boolean }) {
   const pack = adding?.isPack ? countTexts[language].pack : undefined
   const where = pack?.where ?? (adding?.isGrid ? text.repeat.firstPlace : words?.where)
   const whole = [0, 0, template.bitmap!.width, template.bitmap!.height]
-  const tool = toolPresets.find(({ name }) => name === check?.name)?.settings('', whole)
+  const offersCircle =
+    check?.mayBeRound || outlinesOf(check && { [check.kind.name]: {} }).includes('circle')
   return (
     <>
       {hasTitle && <h2>{(pack ?? words)?.title ?? text.draw.region}</h2>}
@@ -122,7 +123,7 @@ function Placing({ bench, hasTitle }: { bench: Bench; hasTitle?: boolean }) {
         {added.pending ? text.proposing : (where ?? text.drawHint.region)}
       </p>
       {added.pending && <progress aria-label={text.proposing} />}
-      {!check?.isRound && outlinesOf(tool).includes('circle') && (
+      {!check?.isRound && offersCircle && (
         <Checkbox
           label={text.drawCircle}
           checked={bench.drawsCircle}
@@ -147,7 +148,7 @@ function Placing({ bench, hasTitle }: { bench: Bench; hasTitle?: boolean }) {
             {text.useWholeImage}
           </button>
         )}
-        {Boolean(added.error || added.value) && (
+        {addByHand && Boolean(added.error || added.value) && (
           <button className="button-secondary" onClick={addByHand}>
             {text.byHand}
           </button>

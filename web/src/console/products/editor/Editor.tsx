@@ -23,7 +23,6 @@ import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
-import { useAdmittedExamples } from './imageLimits.ts'
 import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
 import { texts as objectTexts } from './objects/i18n/index.ts'
@@ -188,7 +187,6 @@ export function Editor(props: Props) {
     ),
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
-  useAdmittedExamples(editing)
 
   const foot = (
     <div className="panel-foot">

@@ -21,7 +21,9 @@ export function ReferenceChooser({ onResized }: { onResized?(to: Size): void }) 
   const take = async (image: TestImage) => {
     const [taken, size] = await readTemplate(template.key, image)
     const before = template.bitmap ?? size
-    const limits = hasProposedImageLimits(recipe) ? await imageLimitsOf(taken.file!) : {}
+    const limits = hasProposedImageLimits(recipe)
+      ? await imageLimitsOf(name, recipe, taken.file!)
+      : {}
     change((edit) => {
       const templates = [...edit.templates.filter((old) => keyOf(old) !== template.key), taken]
       const limited = updateImageLimits(edit.yaml, limits, hasOtherScenes(recipe))

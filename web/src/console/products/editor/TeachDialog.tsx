@@ -20,6 +20,7 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm } from '../try/api.ts'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
+import { withTaughtImageLimits } from './imageLimits.ts'
 import { texts as objectTexts } from './objects/i18n/index.ts'
 import { LeftOutObjects } from './objects/LeftOutObjects.tsx'
 import { toolOf, withMeasuredSizes } from './objects/rules.ts'
@@ -113,8 +114,9 @@ function Form({
         if (!isNew) setRejectNotes(taught.rejectNotes)
         if (budget) setRaisedBudget(budget)
         change((now) => {
+          const limited = withTaughtImageLimits(now.yaml, taught.yaml)
           const yaml = withShare(
-            withRuleChanges(withMeasuredSizes(now.yaml, taught.yaml), isNew ? [] : taught.changes),
+            withRuleChanges(withMeasuredSizes(limited, taught.yaml), isNew ? [] : taught.changes),
             params.reviewShare,
           )
           return {

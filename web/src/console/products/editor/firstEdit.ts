@@ -5,11 +5,9 @@ import type { Template, TestImage } from '../try/api.ts'
 import { toTemplateFile } from '../try/formats.ts'
 import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
+import { askFirstRecipe } from './firstRecipe.ts'
 import { texts } from './i18n/index.ts'
-import { addImageLimits, imageLimitsOf } from './imageLimits.ts'
 import { setTemplateOrigin } from './origin.ts'
-import { addReference } from './recipe.ts'
-import { setValue } from './yamlEdit.ts'
 
 export async function opticsOf(id: string) {
   const { key, frame } = (await call('GET /v1/results/{id}', { path: { id } })).result
@@ -37,12 +35,11 @@ export async function firstEdit(
   file: File,
   optics: Template['optics'],
 ): Promise<Omit<Edit, 'taught'>> {
-  const [read, size] = await readTemplate('part', { file })
+  const [read] = await readTemplate('part', { file })
   const template = { ...read, optics }
-  const yaml = setValue('name: new\nbudget: 2s\nkeep: {pass: 1MB/s}\n', ['name'], name)
-  const limited = addImageLimits(addReference(yaml, size), await imageLimitsOf(read.file!))
+  const { yaml } = await askFirstRecipe(name, { template: true }, [read.file!])
   return {
-    yaml: setTemplateOrigin(limited, template),
+    yaml: setTemplateOrigin(yaml, template),
     templates: [template],
     models: [],
     base: 0,

@@ -1,29 +1,26 @@
-// The image limits that a new product takes from its images. See ADR 0176.
-import { useEffect, useRef } from 'react'
-import { tryImage, type StripImage } from '../try/api.ts'
-import type { Editing } from './context.ts'
+// Copies the image limits that the node has derived into the recipe that is being edited. See ADR 0176.
+import { askFirstRecipe } from './firstRecipe.ts'
+import { findersOf } from './objects/rules.ts'
 import { isProposed, setProposed } from './proposal.ts'
-import { listAt, parseRecipe, toolPath, toolsOf, type Recipe } from './recipe.ts'
-import { valueAt } from './yamlEdit.ts'
+import { keysAt, listAt, modelOf, parseRecipe, toolsOf, type Recipe } from './recipe.ts'
+import { removeValue, setValue, valueAt } from './yamlEdit.ts'
 
 /** Limits by their keys in the recipe's section `image`. */
 export type ImageLimits = Record<string, number>
 
-/** The node measures an image only together with a recipe. */
-const anyRecipe = JSON.stringify({
-  name: 'limits',
-  budget: '1m',
-  image: { size: 'any' },
-  regions: [{ name: 'corner', tool: 'corner', box: [0, 0, 8, 8] }],
-  tools: { corner: { brightness: { min: 1 } } },
-})
+const proposedIn = (first: string) =>
+  (valueAt(parseRecipe(first), ['image', 'proposed']) ?? {}) as ImageLimits
 
-/** Asks the node for the limits that suit the image of a good part. */
-export const imageLimitsOf = async (file: File): Promise<ImageLimits> =>
-  (await tryImage({ yaml: anyRecipe, templates: [], models: [] }, { file })).imageLimits
+/** Asks the node for the limits that suit the image of a good part of this product. */
+export async function imageLimitsOf(name: string, recipe: Recipe, file: File) {
+  const card = findersOf(recipe).length > 0 ? 'objects' : ''
+  return proposedIn((await askFirstRecipe(name, { card }, [file])).yaml)
+}
 
-export const hasProposedImageLimits = (recipe: Recipe) =>
-  ['min_mean', 'max_mean'].some((key) => isProposed(recipe, ['image', key]))
+const proposedKeys = (recipe: Recipe) =>
+  keysAt(recipe, ['image', 'proposed']).filter((key) => isProposed(recipe, ['image', key]))
+
+export const hasProposedImageLimits = (recipe: Recipe) => proposedKeys(recipe).length > 0
 
 /** Writes the limits that the recipe lacks, and marks them as proposed. */
 export const addImageLimits = (yaml: string, limits: ImageLimits) =>
@@ -45,39 +42,30 @@ export function updateImageLimits(yaml: string, limits: ImageLimits, onlyWiden: 
 
 /**
  * Whether the limits must also admit images that the template or the good images may not stand for: those of another
- * view, or of another class.
+ * view, or those that a model has learned, such as the images of another class.
  */
 export const hasOtherScenes = (recipe: Recipe) =>
   listAt(recipe, ['views']).length > 1 ||
-  Object.keys(valueAt(recipe, ['reference', 'origins']) ?? {}).length > 1 ||
-  toolsOf(recipe).some((tool) => valueAt(recipe, [...toolPath(tool), 'sort']))
+  keysAt(recipe, ['reference', 'origins']).length > 1 ||
+  toolsOf(recipe).some((tool) => modelOf(recipe, tool))
 
-/** Widens the proposed limits for a further kind of part, unless its image is nearly black. */
-export function admit(yaml: string, limits: ImageLimits): string {
-  const isLit = 4 * limits.min_mean > Number(valueAt(parseRecipe(yaml), ['image', 'min_mean']))
-  return isLit ? updateImageLimits(yaml, limits, true) : yaml
+/** Gives a product without a check the limits of a first recipe, because these depend on the kind of check. */
+export function withFirstImageLimits(yaml: string, first: string): string {
+  const recipe = parseRecipe(yaml)!
+  if (!hasProposedImageLimits(recipe) || hasOtherScenes(recipe)) return yaml
+  const limits = proposedIn(first)
+  const remove = (text: string, key: string) =>
+    removeValue(removeValue(text, ['image', key]), ['image', 'proposed', key])
+  const rest = proposedKeys(recipe)
+    .filter((key) => !(key in limits))
+    .reduce(remove, yaml)
+  return addImageLimits(updateImageLimits(rest, limits, false), limits)
 }
 
-/**
- * Admits the examples of a classifier while the recipe is being edited. A bottle of dark juice may have half the
- * brightness of the template, and must still get its class.
- */
-export function useAdmittedExamples({ isDirty, strip, collection, recipe, changeText }: Editing) {
-  // Each image widens the limits only once, so that Undo can take the change back.
-  const seen = useRef(new WeakSet<StripImage>())
-  useEffect(() => {
-    if (!isDirty || !hasProposedImageLimits(recipe)) return
-    const isRefused = ({ mean }: { mean: number }) =>
-      mean < Number(valueAt(recipe, ['image', 'min_mean'])) ||
-      mean > Number(valueAt(recipe, ['image', 'max_mean']))
-    const isExample = (image: StripImage) => collection.itemOf(image).classes.length > 0
-    const refused = strip.judged.filter(
-      ({ image, light }) =>
-        light && isRefused(light) && !seen.current.has(image) && isExample(image),
-    )
-    if (refused.length === 0) return
-    for (const { image } of refused) seen.current.add(image)
-    const admitAll = (yaml: string) => refused.reduce((to, it) => admit(to, it.light!.limits), yaml)
-    changeText(admitAll, 'image limits')
-  })
+/** Takes over the section `image` from `taught`, which is the recipe that teaching has returned. */
+export function withTaughtImageLimits(yaml: string, taught: string): string {
+  const before = parseRecipe(yaml)
+  return Object.entries(valueAt(parseRecipe(taught), ['image']) ?? {})
+    .filter(([key, to]) => JSON.stringify(to) !== JSON.stringify(valueAt(before, ['image', key])))
+    .reduce((text, [key, to]) => setValue(text, ['image', key], to), yaml)
 }

@@ -34,20 +34,7 @@ export function tryAlone(
   return tryImage({ yaml, templates: [], models: [] }, template.image!, signal, facts)
 }
 
-/** A refusal that an answer would lift, such as that of a count which finds nothing but holes. */
-export class NeedsAnswer extends Error {
-  readonly question: ProposalQuestion
-
-  constructor(reason: string, question: ProposalQuestion) {
-    super(reason)
-    this.question = question
-  }
-}
-
-/**
- * Asks for the settings with which the template passes a tool. Throws the reason if none suit. If an answer would
- * allow a proposal, the error is a NeedsAnswer.
- */
+/** Asks for new settings with which the template passes a tool. Throws the reason if none suit. */
 export async function askProposal(
   template: ShownTemplate,
   tool: Recipe,
@@ -58,8 +45,6 @@ export async function askProposal(
   const wanted = { propose: true, answers }
   const { sketches, judgement } = await tryAlone(template, tool, outline, wanted, signal)
   const { proposal, refusal, questions } = sketches[0] ?? {}
-  const unanswered = questions?.find((it) => !it.chosen)
-  if (unanswered) throw new NeedsAnswer(refusal, unanswered)
   if (!proposal) throw new Error(refusal || judgement.detail)
   return { patch: JSON.parse(proposal), questions }
 }

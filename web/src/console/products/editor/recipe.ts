@@ -284,10 +284,8 @@ export function lacksClasses(recipe: Recipe, tool: string): boolean {
 export interface NewTool {
   /** A number is added if the recipe has that name already. */
   name: string
-  /** The check that adds the tool. By default, it is the check of the same name. */
-  check?: string
-  /** model is a free name for a model that is still to be taught. bounds are those of the region. */
-  settings(model: string, bounds: number[]): Recipe
+  /** model is a free name for a model that is still to be taught. */
+  settings(model: string): Recipe
 }
 
 /**
@@ -332,7 +330,7 @@ export function addTool(yaml: string, region: Path, preset: NewTool, models: str
   const stem = `${textAt(recipe, ['name']).slice(0, 40)}-${tool}`.toLowerCase()
   const taken = [...models, ...toolsOf(recipe).map((other) => modelOf(recipe, other))]
   const model = freeName(stem.replace(/[^a-z0-9_-]+/g, '-').replace(/^[_-]+/, ''), taken)
-  const settings = preset.settings(model, boundsOf(outlineAt(recipe, region)))
+  const settings = preset.settings(model)
   return setPurpose(setValue(yaml, ['tools', tool], settings), region, 'tool', tool)
 }
 

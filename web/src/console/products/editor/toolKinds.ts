@@ -5,7 +5,7 @@ import type { Fault } from '../../../state/faults.ts'
 import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
 import type { texts } from './i18n/index.ts'
 import type { Side } from './LimitBar.tsx'
-import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe, type Shape } from './recipe.ts'
+import { boxOutline, fieldOf, isNumbers, type Recipe, type Shape } from './recipe.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
 export interface ToolFormProps {
@@ -31,7 +31,7 @@ export type Card = keyof typeof texts.en.cards
 
 /** A way to use a kind of tool. */
 export interface Check {
-  /** The key of the check's words, and the name of its presets. */
+  /** The key of the check's words, and the name by which the node knows it as a card. */
   name: string
   /** The card that offers the check. Without a card, only another check's form offers it. */
   card?: Card
@@ -39,6 +39,8 @@ export interface Check {
   order: number
   /** The region is drawn as a circle. */
   isRound?: boolean
+  /** A circle is offered in place of a box, although the tool needs none for most of its settings. */
+  mayBeRound?: boolean
   /** The whole image is offered in place of a box. */
   takesWholeImage?: boolean
   /** SVG paths in an area of 96 x 56 units. Each key is a role that cards.css styles. */
@@ -68,7 +70,7 @@ export interface ToolKind {
   faults?(tool: Recipe): Fault[]
   /** Its proposed settings depend on the camera, so the editor records their origin. */
   hasConstants?: boolean
-  /** Edits what a proposal implies outside the kind's own keys. `before` is the tool before the proposal. */
+  /** Edits what a proposal implies outside the kind's own keys. `before` is the tool before the proposal, and empty for a new tool. */
   afterProposal?(yaml: string, path: Path, before: Recipe): string
   /** The room that the tool needs around what it draws, as a share of the drawing's longer side. */
   margin?: number
@@ -88,8 +90,6 @@ export interface ToolKind {
   notVerified?(settings: Recipe, language: Language): string | undefined
   texts: Record<Language, ToolTexts>
   checks: Check[]
-  /** What the check of that name adds. Of several with one name, the first that suits the template is taken. */
-  presets: NewTool[]
 }
 
 export const toolKinds = Object.values(
@@ -99,8 +99,6 @@ export const toolKinds = Object.values(
 /** A classifier has the key "model" as well, but a form of its own. */
 export const kindOf = (tool?: Recipe) =>
   toolKinds.find(({ name }) => (tool?.sort ? name === 'sort' : tool?.[name] !== undefined))
-
-export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 
 /** The checks of all kinds, in the order in which they are offered. */
 export const allChecks = toolKinds

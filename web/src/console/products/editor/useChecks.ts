@@ -6,21 +6,22 @@ import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
+import { askFirstRecipe, toolIn, withLineSettings } from './firstRecipe.ts'
 import { cellsOf, firstRepeat } from './grid.ts'
+import { withFirstImageLimits } from './imageLimits.ts'
 import { setToolOrigin } from './origin.ts'
 import {
   answersTo,
   applyProposal,
   askProposal,
   isProposed,
-  NeedsAnswer,
   type Answers,
   type Proposal,
 } from './proposal.ts'
-import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
-import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
-import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
-import { checkNamed, checksOf, kindOf, toolPresets } from './toolKinds.ts'
+import { addShape, addTool, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
+import { parseRecipe, shapesOf, textAt, toolsOf, toTools } from './recipe.ts'
+import type { Outline, Recipe, Shape } from './recipe.ts'
+import { checkNamed, checksOf, kindOf } from './toolKinds.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
 /** These kinds are first tried on the whole image. The others need a box. */
@@ -38,7 +39,15 @@ const toolOf = (recipe: Recipe, region: Shape['path']) =>
 
 /** onAdded gets the id of each new region. */
 export function useChecks(onAdded: (id: string) => void) {
-  const { edit: present, recipe, models, template, change, changeText } = useEditing()
+  const {
+    name: product,
+    edit: present,
+    recipe,
+    models,
+    template,
+    change,
+    changeText,
+  } = useEditing()
   /** The check that is being added. It has an outline once there is a place to try. */
   const [adding, setAdding] = useState<{
     kind: CheckKind
@@ -66,26 +75,20 @@ export function useChecks(onAdded: (id: string) => void) {
   const untouched = useRef(new Set<string>())
   const textModel = useAddon('text')
   const lacksTextModel = adding?.kind === 'print' && !textModel.installed
-  const withTextModel = (preset: NewTool): NewTool => ({
-    ...preset,
-    settings: (_, box) => preset.settings(textModel.id, box),
-  })
-  const presetsOf = (kind: CheckKind) => {
-    const presets = toolPresets.filter(({ name, check = name }) => check === kind)
-    return kind === 'print' ? presets.map(withTextModel) : presets
-  }
+  /** The node's first recipe for a check that was not added, because its tool has proposed no settings. */
+  const [refused, setRefused] = useState<{ of: typeof adding; first: string }>()
   const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))
   const isSaved = !useEditing().isDirty
   useEffect(() => void (isSaved && untouched.current.clear()), [isSaved])
 
-  const withProposal = (yaml: string, { id, path }: Shape, proposal?: Proposal) => {
+  const withProposal = (yaml: string, { id, path }: Shape, proposal?: Proposal, isNew = false) => {
     const now = parseRecipe(yaml)!
     const { name, proposed = [], afterProposal, hasConstants } = kindOf(toolOf(now, path))!
     const at = ['tools', textAt(now, [...path, 'tool']), name]
     let text = yaml
     if (proposal) {
       text = applyProposal(yaml, at, proposal.patch, proposed)
-      text = afterProposal?.(text, at.slice(0, -1), toolOf(now, path)) ?? text
+      text = afterProposal?.(text, at.slice(0, -1), isNew ? {} : toolOf(now, path)) ?? text
       if (hasConstants) text = setToolOrigin(text, at.slice(0, -1), template.origin)
       asked.current.set(settingsOf(toolOf(parseRecipe(text)!, path)), proposal.questions)
       lastAnswers.current[id] = answersTo(proposal.questions)
@@ -93,7 +96,10 @@ export function useChecks(onAdded: (id: string) => void) {
     untouched.current.add(settingsOf(toolOf(parseRecipe(text)!, path)))
     return text
   }
-  const insert = (preset: NewTool, outline: Outline, proposal?: Proposal) => {
+  /** Copies the check from the node's first recipe. A proposal has no patch, because that recipe has its settings. */
+  const insert = (first: string, proposal?: Proposal) => {
+    const outline = adding!.outline!
+    const preset = toolIn(first, adding!.kind)
     change((edit) => {
       const { key, keys, bitmap } = template
       const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
@@ -105,13 +111,17 @@ export function useChecks(onAdded: (id: string) => void) {
       }
       // A box in pixels needs the image's size, unless the part is located by the template.
       const lacksSize = isFixed && keys.length === 1 && !valueAt(recipe, ['image', 'size'])
-      const sized = lacksSize
-        ? setValue(edit.yaml, ['image', 'size'], [bitmap!.width, bitmap!.height])
+      const isFirst = toolsOf(recipe).length === 0
+      const guarded = isFirst
+        ? withLineSettings(withFirstImageLimits(edit.yaml, first), first)
         : edit.yaml
+      const sized = lacksSize
+        ? setValue(guarded, ['image', 'size'], [bitmap!.width, bitmap!.height])
+        : guarded
       const drawn = addShape(toTools(sized, bitmap!), 'region', outline, entry)
       const region = shapesOf(parseRecipe(drawn)!).findLast(({ kind }) => kind === 'region')!
       const names = models.map(({ ref }) => ref.name)
-      const yaml = withProposal(addTool(drawn, region.path, preset, names), region, proposal)
+      const yaml = withProposal(addTool(drawn, region.path, preset, names), region, proposal, true)
       reopen(region.id)
       onAdded(region.id)
       return { yaml, taught: carryTeaching(edit, yaml) }
@@ -121,20 +131,24 @@ export function useChecks(onAdded: (id: string) => void) {
 
   /** Adds the check, or returns the question that must be answered first. */
   const add = async (signal: AbortSignal) => {
-    const outline = adding!.outline!
-    let firstRefusal: unknown
-    for (const preset of presetsOf(adding!.kind)) {
-      const tool = preset.settings('', boundsOf(outline))
-      if (!kindOf(tool)!.proposed) return insert(preset, outline)
-      try {
-        const proposal = await askProposal(template, tool, outline, signal, adding!.answers)
-        return insert(preset, outline, proposal)
-      } catch (refusal) {
-        if (refusal instanceof NeedsAnswer) return refusal.question
-        firstRefusal ??= refusal
-      }
+    const { kind, outline, answers } = adding!
+    const choices = {
+      card: kind,
+      region: outline!.corners,
+      model: kind === 'print' ? textModel.id : undefined,
+      pxPerMm: template.scale,
+      optics: template.optics,
+      answers,
     }
-    throw firstRefusal
+    const answer = await askFirstRecipe(product, choices, [template.image!.file], signal)
+    const { yaml: first, refusal, questions } = answer
+    const unanswered = questions.find((it) => !it.chosen)
+    if (!unanswered && !refusal) {
+      return insert(first, checkNamed(kind)!.kind.proposed && { patch: {}, questions })
+    }
+    setRefused({ of: adding, first })
+    if (!unanswered) throw new Error(refusal)
+    return unanswered
   }
   const retake = async (signal: AbortSignal) => {
     const region = shapesOf(recipe).find(({ id }) => id === retaking!.id)!
@@ -195,7 +209,7 @@ export function useChecks(onAdded: (id: string) => void) {
     place: (outline: Outline) =>
       setAdding({ ...adding!, outline, isDrawn: true, answers: undefined }),
     answer: (answers: Answers) => setAdding({ ...adding!, answers }),
-    addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
+    addByHand: refused && refused.of === adding ? () => insert(refused.first) : undefined,
     cancel() {
       if (adding?.before) changeText(() => adding.before!)
       setAdding(undefined)

@@ -8,6 +8,7 @@ import { useResource } from '../../ui/useResource.ts'
 import { toEdited, toForm } from '../try/api.ts'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
+import { withTaughtImageLimits } from './imageLimits.ts'
 import { withMeasuredSizes } from './objects/rules.ts'
 import { cropsOf, millisecondsOf, modelOf, textAt } from './recipe.ts'
 import { withRuleChanges } from './ruleChanges.ts'
@@ -80,8 +81,8 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
       const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
       change((now) => {
-        const adopted = { ...now, yaml: adopt(now.yaml, taught) }
-        const next = withDependents(adopted, taught)
+        const limited = withTaughtImageLimits(now.yaml, taught.yaml)
+        const next = withDependents({ ...now, yaml: adopt(limited, taught) }, taught)
         const { yaml } = next
         return {
           ...withVersion(next, taught.model!, cropsOf(edit)[model]),

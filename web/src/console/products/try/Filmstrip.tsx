@@ -40,8 +40,6 @@ export interface Judged {
   /** Milliseconds. */
   took: number
   regions: RegionResult[]
-  /** The image's mean brightness, and the image limits that would suit it. */
-  light?: { mean: number; limits: TryImageResponse['imageLimits'] }
 }
 
 export type Judge = (
@@ -89,9 +87,6 @@ export function useFilmstrip(images: StripImage[], judge?: Judge, delay = 0, atO
         ...verdictsOf(response),
         took: judgement ? computeTime(judgement) : 0,
         regions: judgement ? regionResults(judgement) : [],
-        light: judgement?.imageStats
-          ? { mean: judgement.imageStats.mean, limits: response!.imageLimits }
-          : undefined,
       })
       setCount((n) => n + 1)
     }

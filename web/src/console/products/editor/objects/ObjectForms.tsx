@@ -4,15 +4,17 @@ import { useApp } from '../../../../app/context.ts'
 import { builtInLabel } from '../../../../i18n/index.ts'
 import { parseVerdict } from '../../../../state/item.ts'
 import { VerdictBadge } from '../../../../ui/badges.tsx'
+import { useRequest } from '../../../../ui/hooks.ts'
 import type { RegionResult } from '../../../../wire.gen.ts'
 import { Checkbox, ErrorText, Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { CheckChoices } from '../CheckCards.tsx'
 import { useEditing } from '../context.ts'
 import { FlagSetting, NumberSetting } from '../controls.tsx'
-import { fieldOf, listAt, modelOf, textAt, type Shape } from '../recipe.ts'
-import { allChecks, toolPresets } from '../toolKinds.ts'
-import { confirmedBoxes, haveOneSize } from '../tools/detector/boxes.ts'
+import { askFirstRecipe, objectRuleIn, toolIn, withLineSettings } from '../firstRecipe.ts'
+import { fieldOf, listAt, modelOf, textAt, toolsOf, type Shape } from '../recipe.ts'
+import { allChecks } from '../toolKinds.ts'
+import { confirmedBoxes } from '../tools/detector/boxes.ts'
 import type { Bench } from '../useBench.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
 import { useTemplateObjects } from './find.ts'
@@ -30,28 +32,34 @@ const maxListed = 12
 /** Asks what to check on each object of the selected finder, and adds that check. */
 export function ObjectQuestion({ bench }: { bench: Bench }) {
   const text = useTexts(texts)
-  const { recipe, models, collection, template, changeText } = useEditing()
+  const { name, recipe, models, collection, changeText } = useEditing()
   const finder = bench.selected!
-  const labelled = collection.images.flatMap(
-    (it) => confirmedBoxes(collection.itemOf(it), 'finder') ?? [],
-  )
-  const isTaught = Boolean(valueAt(recipe, ['tools', bench.tool, 'detector']))
+  const request = useRequest()
   const { objects, pending, error } = useTemplateObjects(finder)
-  const add = (check: string) => {
-    const preset = toolPresets.find(({ name }) => name === check)!
-    const taken = models.map(({ ref }) => ref.name)
-    const hasOneSize = isTaught && haveOneSize(labelled, template.bitmap!)
-    changeText((yaml) => addObjectCheck(yaml, finder, preset, objects ?? [], taken, hasOneSize))
-    bench.select(fieldOf(['regions', listAt(recipe, ['regions']).length]))
-  }
+  const isTaught = Boolean(valueAt(recipe, ['tools', bench.tool, 'detector']))
+  const items = collection.images
+    .filter((it) => isTaught && confirmedBoxes(collection.itemOf(it), 'finder'))
+    .flatMap((it) => collection.itemOf(it).id || it.stored?.item || [])
+  const add = (each: string) =>
+    request.run(async ({ signal }) => {
+      const choices = { card: 'objects', region: finder.corners, each, objects, items }
+      const { yaml: first } = await askFirstRecipe(name, choices, [], signal)
+      const taken = models.map(({ ref }) => ref.name)
+      const isFirst = toolsOf(recipe).length === 1
+      changeText((yaml) => {
+        const ready = isFirst ? withLineSettings(yaml, first) : yaml
+        return addObjectCheck(ready, finder, toolIn(first, each), objectRuleIn(first), taken)
+      })
+      bench.select(fieldOf(['regions', listAt(recipe, ['regions']).length]))
+    })
   return (
     <div className="object-question" role="group" aria-label={text.question}>
       <p role="status">{objects ? text.found(objects.length) : text.finding}</p>
-      <ErrorText error={error} />
+      <ErrorText error={error || request.error} />
       <b>{text.question}</b>
       <CheckChoices
-        checks={allChecks.filter(({ name }) => objectChecks.includes(name))}
-        disabled={pending}
+        checks={allChecks.filter((it) => objectChecks.includes(it.name))}
+        disabled={pending || request.busy}
         onChosen={add}
       />
     </div>

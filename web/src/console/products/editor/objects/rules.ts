@@ -51,25 +51,6 @@ function lengthOf({ box, outline = [] }: FoundObject): number {
 
 const longest = (objects: FoundObject[]) => Math.max(0, ...objects.map(lengthOf))
 
-/**
- * Whether an object is so long that a model should see it upright. Its width is measured across the line between the
- * two most distant points of its outline. For a square that gives a ratio of 1, and for a long rectangle half its ratio.
- */
-function isLong(object: FoundObject): boolean {
-  const leastRatio = 1.3
-  const { outline = [] } = object
-  const length = lengthOf(object)
-  const ends = outline
-    .flatMap((p) => outline.map((q) => [p, q]))
-    .find(([p, q]) => Math.hypot(p.x - q.x, p.y - q.y) === length)
-  if (!ends) return false
-  const [p, q] = ends
-  const across = outline.map(
-    ({ x, y }) => ((q.x - p.x) * (y - p.y) - (q.y - p.y) * (x - p.x)) / length,
-  )
-  return length >= leastRatio * (Math.max(...across) - Math.min(...across))
-}
-
 /** The objects that a detector hands on are no defects by themselves. A rule that counts a class stays. */
 function withoutCalls(yaml: string, tool: string): string {
   const recipe = parseRecipe(yaml)!
@@ -80,27 +61,19 @@ function withoutCalls(yaml: string, tool: string): string {
 }
 
 /**
- * Appends a region with a new tool, which checks each object of a finder. The first limits come from the objects of
- * the template. `models` are the names that the tool's model must not take. If the finder gives all objects one size,
- * the margin is wider, so that a larger object is not cut off.
+ * Appends a region with a new tool, which checks each object of a finder. The tool and the rule for the objects come
+ * from the node's first recipe. `models` are the names that the tool's model must not take.
  */
 export function addObjectCheck(
   yaml: string,
   finder: Shape,
   preset: NewTool,
-  objects: FoundObject[],
+  rule: Recipe,
   models: string[],
-  hasOneSize = false,
 ): string {
   const recipe = parseRecipe(yaml)!
   const path = ['regions', listAt(recipe, ['regions']).length]
-  const each = {
-    of: nameOf(recipe, finder),
-    max: Math.min(Math.max(10, 2 * objects.length), maxObjects),
-    margin_px: Math.max(2, Math.round((hasOneSize ? 0.25 : 0.05) * longest(objects))),
-    // An imported model has been trained on crops that the page knows nothing about.
-    ...(preset.name !== 'model' && objects.some(isLong) && { upright: true }),
-  }
+  const each = { ...rule, of: nameOf(recipe, finder) }
   const region = { name: freeName(preset.name, regionTexts(recipe, 'name')), each }
   const added = setValue(withoutCalls(yaml, toolOf(recipe, finder)), path, region)
   return addTool(added, path, preset, models)

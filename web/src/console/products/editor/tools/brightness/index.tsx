@@ -56,5 +56,4 @@ export default {
       },
     },
   ],
-  presets: [{ name: 'presence', settings: () => ({ brightness: { min: 100, max: 150 } }) }],
 } satisfies ToolKind

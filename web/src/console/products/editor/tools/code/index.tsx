@@ -116,10 +116,4 @@ export default {
       },
     },
   ],
-  presets: [
-    {
-      name: 'code',
-      settings: () => ({ code: { format: 'datamatrix' } }),
-    },
-  ],
 } satisfies ToolKind

@@ -77,10 +77,4 @@ export default {
       picture: { red: disc(30, 28, 15), orange: disc(66, 28, 15), fault: 'M48,10h36v36h-36z' },
     },
   ],
-  presets: [
-    {
-      name: 'colour',
-      settings: () => ({ colour: { lab: [50, 0, 0], max_delta_e: 3, gamma: 'srgb' } }),
-    },
-  ],
 } satisfies ToolKind

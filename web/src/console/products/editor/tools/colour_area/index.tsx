@@ -94,5 +94,4 @@ export default {
       },
     },
   ],
-  presets: [{ name: 'area', settings: () => ({ [name]: { min: 50, max: 100 } }) }],
 } satisfies ToolKind

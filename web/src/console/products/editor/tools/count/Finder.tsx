@@ -3,10 +3,9 @@ import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { ChoiceSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
-import { isProposed } from '../../proposal.ts'
-import { keysAt, listAt, parseRecipe, toolsOf } from '../../recipe.ts'
+import { listAt } from '../../recipe.ts'
 import type { ToolFormProps } from '../../toolKinds.ts'
-import { removeValue, type Path } from '../../yamlEdit.ts'
+import type { Path } from '../../yamlEdit.ts'
 import { texts } from './i18n/index.ts'
 
 export function FinderSettings({ path }: ToolFormProps) {
@@ -39,19 +38,4 @@ export function FinderSegmentation({ path }: ToolFormProps) {
       {hasGrey && <NumberSetting label={text.brightest} path={at('grey', 1)} required />}
     </div>
   )
-}
-
-/**
- * Removes the proposed image limits of a product whose only tool is a finder. The mean brightness depends on the number
- * of objects, so these limits would stop a healthy line. The finder watches the light on its background instead.
- */
-export function withoutImageLimits(yaml: string): string {
-  const recipe = parseRecipe(yaml)!
-  if (toolsOf(recipe).length > 1) return yaml
-  return keysAt(recipe, ['image', 'proposed'])
-    .filter((key) => isProposed(recipe, ['image', key]))
-    .reduce(
-      (text, key) => removeValue(removeValue(text, ['image', key]), ['image', 'proposed', key]),
-      yaml,
-    )
 }

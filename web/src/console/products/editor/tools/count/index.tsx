@@ -5,13 +5,13 @@ import { useEditing } from '../../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
 import { findsOnly } from '../../objects/rules.ts'
-import { listAt, textAt, type Recipe } from '../../recipe.ts'
+import { listAt, parseRecipe, textAt, type Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
 import { texts as colourTexts } from '../colour/i18n/index.ts'
 import { allowAnyShape, areasOf, pinAreas } from './edits.ts'
-import { FinderSegmentation, FinderSettings, withoutImageLimits } from './Finder.tsx'
+import { FinderSegmentation, FinderSettings } from './Finder.tsx'
 import { texts } from './i18n/index.ts'
 
 function CountSettings({ path }: ToolFormProps) {
@@ -162,8 +162,10 @@ export default {
   ],
   faults: (tool) => (findsOnly(tool) ? [] : ['too_low', 'too_high']),
   // "Set limits" cannot adjust a finder, so none of its settings is marked for that.
-  afterProposal: (yaml, path, tool) =>
-    findsOnly(tool) ? withoutImageLimits(setValue(yaml, [...path, 'proposed'], {})) : yaml,
+  afterProposal: (yaml, path) =>
+    findsOnly(valueAt(parseRecipe(yaml), path) as Recipe)
+      ? setValue(yaml, [...path, 'proposed'], {})
+      : yaml,
   notVerified: (count, language) => (findsOnly({ count }) ? texts[language].notFound : undefined),
   setLimit: (yaml, path, { name }, side, to) =>
     setValue(
@@ -182,13 +184,6 @@ export default {
     {
       name: 'contrast',
       order: 81,
-    },
-  ],
-  presets: [
-    { name: 'objects', check: 'contrast', settings: () => ({ count: { find_only: true } }) },
-    {
-      name: 'count',
-      settings: () => ({ count: { object: 'dark', min: 1, max: 1, diameter_px: 40 } }),
     },
   ],
 } satisfies ToolKind

@@ -44,7 +44,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   const { name, edit, recipe, missing, template, collection } = useEditing()
   const words = use === 'defects' ? text.defects : text.parts
   const labels = useLabels(use)
-  const teaching = useDetectorTeaching(tool, use, labels)
+  const teaching = useDetectorTeaching(tool, labels)
   const request = useRequest()
   const prompt = useReasonPrompt()
   const [chosen, setChosen] = useState<StripImage>()

@@ -96,7 +96,7 @@ export function clickSize(boxes: Labelled[], name: string, image: Size): Size | 
   return latest && sizeOf(latest.box)
 }
 
-/** Mirrors train.DetectorModel.SameSize. The border may have cut a box, so only whole boxes count. */
+/** Mirrors inspection.HaveOneSize. The border may have cut a box, so only whole boxes count. */
 export function haveOneSize(boxes: Labelled[], image: Size): boolean {
   const sizes = boxes.filter(({ box }) => isInside(box, image)).map(({ box }) => sizeOf(box))
   const isUniform = (sides: number[]) => Math.max(...sides) <= 1.05 * Math.min(...sides)
@@ -117,7 +117,7 @@ export const isMarked = (boxes: Labelled[], { box: a }: Labelled) =>
   })
 
 /**
- * Takes over the counts and the image limits that teaching has written into `taught`, which is the recipe that it has
+ * Takes over the counts that teaching has written into `taught`, which is the recipe that it has
  * returned. The rules of classes that no box has any more are removed, because the node would refuse them.
  */
 export function withTaughtRules(
@@ -128,10 +128,9 @@ export function withTaughtRules(
 ) {
   const written = parseRecipe(taught) ?? {}
   const classes = [...toolPath(tool), 'classes']
-  const paths = [
-    ...Object.keys(report.newCounts).map((name) => [...classes, name]),
-    ...['min_mean', 'max_mean', 'min_contrast', 'max_sharpness'].map((key) => ['image', key]),
-  ].filter((path) => valueAt(written, path) !== undefined)
+  const paths = Object.keys(report.newCounts)
+    .map((name) => [...classes, name])
+    .filter((path) => valueAt(written, path) !== undefined)
   return keysAt(parseRecipe(yaml) ?? {}, classes)
     .filter((name) => name !== '*' && !(name in report.classes))
     .reduce(

@@ -132,9 +132,6 @@ function Scores({ path }: ToolFormProps) {
     ))
 }
 
-const ignored = { '*': { ignore: true } }
-const called = { '*': { review_at: doubtfulScore, reject_at: foundScore } }
-
 export default {
   name: 'detector',
   Form: DetectorSettings,
@@ -174,10 +171,5 @@ export default {
         fault: 'M27,15h14v14h-14zM54,26h16v16h-16z',
       },
     },
-  ],
-  presets: [
-    { name: 'objects', settings: (model) => ({ model, detector: 'finder', classes: ignored }) },
-    { name: 'parts', settings: (model) => ({ model, detector: 'count', classes: ignored }) },
-    { name: 'defects', settings: (model) => ({ model, detector: 'defects', classes: called }) },
   ],
 } satisfies ToolKind

@@ -7,8 +7,8 @@ import { AdvancedCalipers, CaliperSettings, isRound, ringOf } from './Calipers.t
 import { features } from './Features.tsx'
 import { greyPaths } from './GaugeAppearance.tsx'
 import { setLimit } from './GaugeLimits.tsx'
-import { firstCalipers, firstInspection, inspects, thread } from './measures.ts'
-import type { NewTool, Recipe } from '../../recipe.ts'
+import { inspects } from './measures.ts'
+import type { Recipe } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
 import { valueAt } from '../../yamlEdit.ts'
 import { disc } from '../pictures.ts'
@@ -40,11 +40,6 @@ const unlessOutdated = (Current: ToolKind['Form']) =>
     const hasCalipers = valueAt(useEditing().recipe, [...props.path, 'gauge', 'caliper'])
     return hasCalipers ? <Current {...props} /> : <Note tone="warning">{outdated}</Note>
   }
-
-const caliperPreset = (name: string, measure: string, ring?: number): NewTool => ({
-  name,
-  settings: (_, bounds) => ({ gauge: firstCalipers(measure, bounds, ring) }),
-})
 
 export default {
   name: 'gauge',
@@ -106,25 +101,11 @@ export default {
       name: 'dimension',
       card: 'size',
       order: 33,
+      mayBeRound: true,
       picture: {
         part: disc(48, 28, 23) + disc(48, 28, 12),
         found: 'M25,16v24M71,16v24M26,28h44M31,24l-5,4l5,4M65,24l5,4l-5,4',
       },
     },
-  ],
-  presets: [
-    caliperPreset('level', 'position'),
-    {
-      name: 'edge',
-      settings: (_, bounds) => ({
-        gauge: { ...firstCalipers('position', bounds), direction_deg: 0 },
-      }),
-    },
-    caliperPreset('circle', 'diameter'),
-    caliperPreset('circle', 'diameter', 0.2), // for a box that was drawn far too large
-    ...['diameter', thread, 'width'].map((measure): NewTool => ({
-      name: 'dimension',
-      settings: (_, bounds) => ({ gauge: firstInspection(measure, bounds) }),
-    })),
   ],
 } satisfies ToolKind

@@ -210,7 +210,6 @@ export function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
   )
 }
 
-const review = { '*': { review_at: 0.5 } }
 const present = { item: { expect: 1, present_at: 0.5 }, '*': { ignore: true } }
 
 export const taughtPresence: NewTool = {
@@ -250,16 +249,6 @@ export default {
           disc(72, 28, 6) +
           [10, 28, 46].map((y) => disc(48, y, 6)).join(''),
       },
-    },
-  ],
-  presets: [
-    {
-      name: 'surface',
-      settings: (model) => ({ model, classes: review }),
-    },
-    {
-      name: 'model',
-      settings: () => ({ model: '', classes: review }),
     },
   ],
 } satisfies ToolKind

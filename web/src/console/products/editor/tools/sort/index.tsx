@@ -102,5 +102,4 @@ export default {
       },
     },
   ],
-  presets: [{ name: 'kind', settings: (model) => ({ model, sort: [] }) }],
 } satisfies ToolKind

@@ -80,10 +80,4 @@ export default {
       },
     },
   ],
-  presets: [
-    {
-      name: 'print',
-      settings: (model) => ({ text: { expect: '{lot}', model } }),
-    },
-  ],
 } satisfies ToolKind
