@@ -50,7 +50,7 @@ func TestTheLastStationRefusesFailedAndSuspectParts(t *testing.T) {
 	}
 
 	n.Judge(aoi, frame("", "GOOD;L2"))
-	n.Judge(aoi, frame("", "FAILED;L1"))
+	n.Judge(aoi, frame("FAILED", "wrong"))
 	n.Judge(aoi, frame("", "M-OK;L1"))
 	n.Judge(aoi, frame("M-NG", "wrong"))
 	n.Judge(aoi, frame("", "SUSPECT;L2"))
