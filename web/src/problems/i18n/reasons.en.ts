@@ -74,7 +74,7 @@ export const reasons = {
   CONTAINED: 'The part had passed. A containment holds it until you decide.',
   IMAGE_LIMITS: 'The image does not have the expected brightness, sharpness or size.',
   REPEATED_IMAGE:
-    'The camera sent the same image twice. Restart the camera. If identical images are expected, accept them in the product (refuse_repeated: false).',
+    'The camera sent the same image twice. Restart the camera. If identical images are expected, accept them in the product’s settings.',
   ALIGNMENT: 'The part was not in its usual position.',
   REFERENCE:
     'The image does not fit the product’s template or model. Check that the right product is selected.',

@@ -49,7 +49,7 @@ export const reasons: typeof en = {
   CONTAINED: '此工件原已合格，现因围堵被扣留，等待您的判定。',
   IMAGE_LIMITS: '图像的亮度、清晰度或尺寸不符合要求。',
   REPEATED_IMAGE:
-    '相机重复发送了同一幅图像。请重启相机。如果图像本应完全相同，请在产品中接受它们（refuse_repeated: false）。',
+    '相机重复发送了同一幅图像。请重启相机。如果图像本应完全相同，请在产品设置中选择接受。',
   ALIGNMENT: '工件不在正常位置。',
   REFERENCE: '图像与产品的模板或模型不符。请确认所选产品是否正确。',
   IMAGE: '图像已损坏。请检查相机及其线缆。',
