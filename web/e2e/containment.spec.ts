@@ -1,5 +1,6 @@
 // Boards pass a blind recipe. A containment holds those with defects, and an operator decides them.
 import { readFileSync, writeFileSync } from 'node:fs'
+import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { NodeSetup } from './support/node.ts'
@@ -59,4 +60,37 @@ test('a contained board shows why it is held, and what was found', async ({ node
     expect(await interlock(serial)).toBe(serial === rejected ? 409 : 200)
   }
   await expect(review.remaining).toHaveText(/\b0\b/)
+})
+
+test('the alarm of a rollback leads to a containment, which refuses a mistyped station', async ({
+  node,
+  page,
+  review,
+}) => {
+  await node.cli(['free', '--all', '--reason=a copy'])
+  await inspectBoards(node, readBoards(node))
+  await node.waitForImages()
+  await review.open(node)
+  await review.expectImageDrawn()
+  await review.press('KeyD')
+  await expect.poll(() => node.cli(['collection', 'list'])).toMatch(new RegExp(`${recipe}\\s.*[1-9]`))
+  await node.cli(['recipes', 'restore', recipe, '--reason=false calls'])
+  await expect(page.locator('.alarm-bar')).toContainText('passes confirmed defects: 1')
+  await inspectBoards(node, readBoards(node))
+  await node.waitForImages()
+  await node.cli(['recipes', 'restore', recipe, '--to=2', '--reason=defects escape'])
+
+  await page.locator('.alarm-counts').click()
+  await review.screenshot('rollback-alarm')
+  await review.button('Find the affected parts').click()
+  const find = review.dialog.getByRole('button', { name: 'Find', exact: true })
+  await review.dialog.getByLabel('Station').fill('aoj')
+  await find.click()
+  await expect(review.dialog.getByRole('alert')).toContainText('Did you mean "aoi"?')
+  await review.screenshot('containment-refused')
+  await review.dialog.getByLabel('Station').fill('aoi ')
+  await find.click()
+  await expect(review.dialog).toBeHidden()
+  await expect(page.getByRole('main')).toContainText(/Examined parts\s*[1-9]/)
+  await auditConsole(review, 'containment-examined')
 })
