@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
@@ -127,11 +128,10 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 		return o, err
 	}
 	j.add([]inspection.JobOrder{o})
-	// wait until the order is active, plus a margin for clock skew
+	// Wait until the order is active, plus a margin for clock skew. The wait goes on if the caller has left, because the
+	// order is recorded, and the parts of an expiry that it corrects must still be held.
 	if wait := o.Since.Sub(j.store.Now()); wait > 0 {
-		if !syncutil.Sleep(ctx, min(wait, store.JobOrderDelay)+store.JobOrderDelay/10) {
-			return o, context.Cause(ctx)
-		}
+		time.Sleep(min(wait, store.JobOrderDelay) + store.JobOrderDelay/10)
 	}
 	return o, nil
 }

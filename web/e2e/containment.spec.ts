@@ -73,7 +73,9 @@ test('the alarm of a rollback leads to a containment, which refuses a mistyped s
   await review.open(node)
   await review.expectImageDrawn()
   await review.press('KeyD')
-  await expect.poll(() => node.cli(['collection', 'list'])).toMatch(new RegExp(`${recipe}\\s.*[1-9]`))
+  await expect
+    .poll(() => node.cli(['collection', 'list']))
+    .toMatch(new RegExp(`${recipe}\\s.*[1-9]`))
   await node.cli(['recipes', 'restore', recipe, '--reason=false calls'])
   await expect(page.locator('.alarm-bar')).toContainText('passes confirmed defects: 1')
   await inspectBoards(node, readBoards(node))

@@ -44,7 +44,11 @@ func (l ledger) inaccuracy(s subject, t toolState) (reading, bool) {
 			}
 		}
 	}
-	at := slices.IndexFunc(readings, func(r reading) bool { return !r.meets(t.constants.Proof) })
+	return firstInaccurate(readings, t.constants.Proof)
+}
+
+func firstInaccurate(readings []reading, p inspection.Proof) (reading, bool) {
+	at := slices.IndexFunc(readings, func(r reading) bool { return !r.meets(p) })
 	if at < 0 {
 		return reading{}, false
 	}

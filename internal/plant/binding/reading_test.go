@@ -67,6 +67,20 @@ func TestAKnownErrorOutlastsARenamedToolAndASuccessor(t *testing.T) {
 	n.want("b", errorTooLarge)
 }
 
+func TestAKnownPartProvesARestoredCalibrationOnlyForTolerancesThatAllowItsError(t *testing.T) {
+	n := newNode(t)
+	n.calibrate("")
+	n.restore()
+	n.apply("t", ringWithin("0.5"), "")
+	must(t, n.show("a", 0.09))
+	n.product = "wide"
+	n.apply("t", ringWithin("0.6"), "")
+	n.want("a", "")
+	n.product = "tight"
+	n.apply("t", ringWithin("0.05"), "")
+	n.want("a", restored)
+}
+
 // confirmAsBefore stores a confirmation of camera "b" as Assay 0.6.0 did, with its readings only in the reason.
 func (n *testNode) confirmAsBefore(notes string) {
 	job := n.job("b")

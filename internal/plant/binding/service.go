@@ -199,11 +199,11 @@ func (s *Service) assessWith(
 		move:                  s.calibrations.LastMove(o.Camera),
 		created:               s.parsed(r.Name).created,
 	}
-	c.calibrationProven = c.calibrationFromBackup && s.isProven(o)
 	isNewHere := len(s.storedLedger(r.Name).as(r).at(o.Camera, namedView(r, view))) == 0
 	states := s.toolsAt(r, view, o)
 	for i := range states {
 		t := &states[i]
+		c.calibrationProven = c.calibrationFromBackup && s.isProven(o, t.constants.Proof)
 		named := t.subject
 		named.View = namedView(r, view)
 		t.binding, t.bound = c.ledger.lookUp(named, t.provenance.origins)
@@ -267,11 +267,12 @@ func (s *Service) toolsAt(r *inspection.Recipe, view string, o inspection.Optics
 }
 
 // isProven reports whether the calibration in o has been checked with a known good part since the last database
-// restore. The caller must hold mu.
-func (s *Service) isProven(o inspection.Optics) bool {
+// restore, as accurately as the proof demands. The caller must hold mu.
+func (s *Service) isProven(o inspection.Optics, proof inspection.Proof) bool {
 	proves := func(b binding) bool {
 		sameCalibration := b.Camera == o.Camera && b.Calibration == o.Calibration
-		return sameCalibration && b.Origin == byKnownPart && b.RestorePeriod == s.period.Number
+		_, isInaccurate := firstInaccurate(b.Readings, proof)
+		return sameCalibration && b.Origin == byKnownPart && b.RestorePeriod == s.period.Number && !isInaccurate
 	}
 	return slices.ContainsFunc(s.plant.AllActive(inspection.RevisionBinding), func(r inspection.ConfigRevision) bool {
 		return s.storedLedger(r.Name).has(proves)
