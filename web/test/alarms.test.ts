@@ -25,3 +25,11 @@ test("the newest alarm that nobody has seen comes first, in the operator's langu
   expect(notices[1].hint).toBe('why')
   expect(notices[3]).toMatchObject({ place: '', title: expect.stringContaining('pc-2') })
 })
+
+test('the alarm of a rollback links to a containment from its time on', () => {
+  const subject = 'lid/2027-01-05T19:49:30Z/2'
+  const alarms = [alarm('a', { kind: 'rollback_passes_defects', subject })]
+  const [notice] = noticesOf(alarms, [], textsFor('en'), (name) => name)
+  expect(notice.title).toBe('Since its rollback, lid passes confirmed defects: 2.')
+  expect(notice.link?.href).toBe('#products/lid/containment?since=2027-01-05T19%3A49%3A30Z')
+})

@@ -43,9 +43,9 @@ export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) =
   const text = (t.alarms.kinds as KindTexts)[alarm.kind]
   const subject = isAboutDefect(alarm) ? classLabel(alarm.subject) : alarm.subject || alarm.node
   const words = threePartKinds.includes(alarm.kind) ? splitSubject(subject) : [subject]
-  const [recipe, from] = words
+  const [recipe, since] = words
   const containment = {
-    href: href(path`products/${recipe}/containment`, { from }),
+    href: href(path`products/${recipe}/containment`, { since }),
     label: t.alarms.findAffected,
   }
   return {

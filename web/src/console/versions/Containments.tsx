@@ -44,7 +44,7 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   const { recipe, user, params } = props
   const text = useTexts(texts).containment
   const [frames, setFrames] = useState(() => {
-    const from = Date.parse(params.from ?? '')
+    const from = Date.parse(params.since ?? '')
     return from ? framesSince(from) : lastShift()
   })
   const submit = async () => {
@@ -229,7 +229,7 @@ export function Containments(props: TabProps) {
   const text = all.containment
   const [planning, setPlanning] = useState(false)
   // The alarm about a rollback links here with the time from which to search.
-  const isOffered = Boolean(params.from && user.canChange && recipe.active)
+  const isOffered = Boolean(params.since && user.canChange && recipe.active)
   const list = useResource(apiURL('/v1/containments', { query: { page_size: 200 } }))
   const shown = useResource(
     params.id && apiURL('/v1/containments/{id}', { path: { id: params.id } }),
@@ -287,7 +287,7 @@ export function Containments(props: TabProps) {
           }}
           onClose={() => {
             setPlanning(false)
-            if (location.hash.includes('from=')) go(linkTo(recipe.name, 'containment'))
+            if (location.hash.includes('since=')) go(linkTo(recipe.name, 'containment'))
           }}
         />
       )}
