@@ -422,7 +422,7 @@ func (b *belt) applyOperatorAction(c cycle) {
 }
 
 func (b *belt) decide(p *oraclePart, kind inspection.DispositionKind) {
-	decision := inspection.Disposition{ID: rand.Text(), Kind: kind, Operator: "Li"}
+	decision := inspection.Disposition{ID: rand.Text(), Kind: kind, Operator: "Li", Comment: "seen by hand"}
 	if _, err := b.node.store.DisposePart(b.t.Context(), p.first, decision); !errors.Is(err, inspection.ErrRefused) {
 		must(b.t, err)
 		p.noteDecision(kind)

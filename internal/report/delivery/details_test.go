@@ -34,6 +34,7 @@ func defect(class string, severity int, score float64) inspection.Defect {
 // failEntry returns a FAIL frame that reports the given defects. Its lot is "LOT".
 func failEntry(serial string, defects ...inspection.Defect) inspection.Entry {
 	e := entry(inspection.Frame{Serial: serial, Lot: "LOT", View: "top"}, inspection.Fail)
+	e.Image = inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", e.Key.Seq)}
 	e.Judgement.Reason = inspection.ReasonDefect
 	for i, d := range defects {
 		d.ID = i + 1

@@ -171,6 +171,7 @@ func (l *Line) Decide(id inspection.ResultID, kind inspection.DispositionKind) {
 		ID:       rand.Text(),
 		Kind:     kind,
 		Operator: "Li",
+		Comment:  "I have looked at the part", // The line keeps no images.
 	})
 	if err != nil {
 		l.t.Fatal(err)
