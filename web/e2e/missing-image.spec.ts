@@ -1,5 +1,6 @@
 // A defect whose image is gone is not cleared unseen.
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { Kind } from './support/api.ts'
 import { expect, test } from './support/fixtures.ts'
 
@@ -9,7 +10,10 @@ test('a part whose image is gone passes only as a whole, and with a reason', asy
   review,
 }) => {
   await node.waitForImages()
-  for (const { image } of await node.openResults()) rmSync(node.path('data', 'images', image.ref))
+  const images = node.path('data', 'images')
+  for (const year of readdirSync(images).filter((name) => /^\d+$/.test(name))) {
+    rmSync(join(images, year), { recursive: true })
+  }
   await review.open(node)
   await expect(review.imagePane).toContainText('The image is lost')
   await expect(review.imagePane).toContainText('cannot be cleared as a false call')
