@@ -9,8 +9,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/quality/containment"
+	"github.com/assay-vision/assay/internal/store/storetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -43,6 +45,9 @@ func TestContainmentsAreConfinedToTheCallersLines(t *testing.T) {
 	if _, err := client.CreateContainment(ctx, other); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("holding another line: got %v, want PermissionDenied", err)
 	}
+	part := storetest.Entry(1, inspection.Pass)
+	part.Frame.Lot = "7"
+	noError(t, st.Commit(ctx, []inspection.Entry{part}))
 	c, err := client.CreateContainment(ctx,
 		&assayv1.CreateContainmentRequest{Scope: &assayv1.ContainmentScope{Lot: "7"}})
 	if lines := c.GetScope().GetLines(); err != nil || len(lines) != 1 || lines[0] != "L1" {
