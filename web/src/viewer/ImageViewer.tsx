@@ -61,7 +61,7 @@ export function ImageViewer({ hidesReference, isDrawing, onBoxDrawn, ...pane }: 
 
 function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
   const { item, reference, defectIndex, viewport, layers, draftBox, children } = props
-  const { t, store } = useApp()
+  const { t, snapshot, store } = useApp()
   const source = reference?.source
   const title = partPaneTitle(layers, reference, t)
   const missedBoxes = store.decisionsOf(item).missed.flatMap((disposition) => disposition.box ?? [])
@@ -85,17 +85,27 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
           />
         )}
       </div>
-      {layers.heatmap && !layers.flicker && (
-        <Heatmap key={item.id} item={item} viewport={viewport} opacity={layers.heatmapOpacity} />
+      {/* The marks would cover the text that stands in place of a missing image. */}
+      {snapshot.display?.status !== 'missing' && (
+        <>
+          {layers.heatmap && !layers.flicker && (
+            <Heatmap
+              key={item.id}
+              item={item}
+              viewport={viewport}
+              opacity={layers.heatmapOpacity}
+            />
+          )}
+          {layers.boxes && <RegionOverlay item={item} viewport={viewport} />}
+          <DefectOverlay
+            item={item}
+            defectIndex={defectIndex}
+            viewport={viewport}
+            showAll={layers.boxes}
+          />
+          <MissedDefectOverlay boxes={missedBoxes} viewport={viewport} />
+        </>
       )}
-      {layers.boxes && <RegionOverlay item={item} viewport={viewport} />}
-      <DefectOverlay
-        item={item}
-        defectIndex={defectIndex}
-        viewport={viewport}
-        showAll={layers.boxes}
-      />
-      <MissedDefectOverlay boxes={missedBoxes} viewport={viewport} />
       <ScaleBar item={item} viewport={viewport} />
       <span className="pane-label" key={`${title} ${item.id}`}>
         {title} <span data-testid="serial">{item.result.frame?.serial}</span>
