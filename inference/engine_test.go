@@ -205,6 +205,7 @@ func TestEngineAlignsTemplate(t *testing.T) {
 	r := pairRecipe(t)
 	r.Reference.Align = inspection.AlignTranslation
 	r.Reference.MaxShiftPx = 8
+	r.Reference.UnseenMarginPx = new(8.0)
 	job := prepareRecipe(t, e, r)
 	near, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, shifted(board(false), 5, -4)))))
 	if err != nil || near.Verdict != inspection.Pass || !near.Facts.Aligned {

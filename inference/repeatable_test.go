@@ -107,6 +107,7 @@ func optionJobs(t *testing.T, e *inference.Engine, model string) map[string]insp
 			low, high := 1.0, 254.0
 			r.Reference.Align = inspection.AlignTranslation
 			r.Reference.MaxShiftPx = 40
+			r.Reference.UnseenMarginPx = new(40.0)
 			r.Image = inspection.ImageLimits{MinMean: &low, MaxMean: &high, MinContrast: &low, MinSharpness: &low}
 			r.Image.RefuseRepeated = true
 			r.PxPerMM = map[string]float64{"*": 48}

@@ -22,6 +22,7 @@ func TestShiftedBoardThatFillsTheFramePasses(t *testing.T) {
 		r := boardRecipe(templateOf(t, "top", crop(flawless.Template, view)))
 		r.Digest += name
 		r.Reference.MaxShiftPx = 60
+		r.Reference.UnseenMarginPx = new(40.0)
 		job := prepareRecipe(t, e, r)
 		for _, shift := range []image.Point{{38, 25}, {-30, 40}, {12, -35}, {-20, -9}} {
 			for board, want := range map[*image.Gray]inspection.Verdict{
@@ -41,6 +42,16 @@ func TestShiftedBoardThatFillsTheFramePasses(t *testing.T) {
 					)
 				}
 			}
+		}
+		got, err := e.Inspect(t.Context(), job(rawJob(1, crop(flawless.Test, view.Sub(image.Pt(45, 0))))))
+		if err != nil || got.Verdict != inspection.Undetermined || got.Cause.Code != inspection.CauseEdgeUnseen {
+			t.Errorf(
+				"%s, shifted beyond the margin: got %s (%s), %v; want UNDETERMINED",
+				name,
+				got.Verdict,
+				got.Detail,
+				err,
+			)
 		}
 	}
 }

@@ -64,6 +64,8 @@ func boardRecipe(templates ...inspection.Template) *inspection.Recipe {
 		Templates:  map[string]inspection.Template{},
 		Align:      inspection.AlignTranslation,
 		MaxShiftPx: 6,
+
+		UnseenMarginPx: new(6.0),
 	}
 	for _, tpl := range templates {
 		r.Digest += tpl.Key

@@ -17,6 +17,7 @@ const (
 	CauseBlurred        ProblemCode = "BLURRED"         // value, limit
 	CauseNoisy          ProblemCode = "NOISY"           // value, limit
 	CauseShifted        ProblemCode = "SHIFTED"         // value, limit, both in pixels
+	CauseEdgeUnseen     ProblemCode = "EDGE_UNSEEN"     // value, limit, both in pixels
 	CauseUnknownView    ProblemCode = "UNKNOWN_VIEW"    // view
 	CauseNotLocated     ProblemCode = "NOT_LOCATED"     // guard, if one of the locator's guards refused the frame
 	CauseWrongShape     ProblemCode = "WRONG_SHAPE"     // guard

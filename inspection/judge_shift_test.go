@@ -7,7 +7,7 @@ import (
 
 func aligningRecipe(regions ...Region) *Recipe {
 	r := boardRecipe()
-	r.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 40}
+	r.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 40, UnseenMarginPx: new(40.0)}
 	r.Regions = regions
 	return r
 }
@@ -82,16 +82,76 @@ func TestPartlyUnseenRegionNeverPasses(t *testing.T) {
 		"only the rail is off":  {[]Region{whole, rail}, Point{20, 0}, Pass},
 		"more than the rail":    {[]Region{whole, rail}, Point{20, 20}, Undetermined},
 		"clear of the margin":   {[]Region{{Polygon: square(40, 40, 600, 600)}}, Point{-39, 0}, Pass},
-		"of another view":       {[]Region{{View: "other", Polygon: whole.Polygon}}, Point{20, 0}, Pass},
+		"of another view":       {[]Region{{View: "other", Polygon: whole.Polygon}, {Polygon: square(40, 40, 600, 600)}}, Point{20, 0}, Pass},
 		"oversized, in place":   {[]Region{{Polygon: square(-50, -50, 900, 900)}}, Point{}, Pass},
 		"beyond the template":   {[]Region{{Polygon: square(-50, 100, 200, 200)}}, Point{20, 0}, Undetermined},
 		"moved into the middle": {[]Region{{Polygon: square(0, 0, 200, 200)}}, Point{20, 20}, Pass},
 	} {
 		o := shifted(Box{}, c.shift.X, c.shift.Y)
 		o.Candidates = nil
-		got := aligningRecipe(c.regions...).Judge(o)
+		r := aligningRecipe(c.regions...)
+		r.Reference.UnseenMarginPx = nil
+		got := r.Judge(o)
 		if got.Verdict != c.want || c.want == Undetermined && got.Reason != ReasonAlignment {
 			t.Errorf("%s: got %s (%s), want %s", name, got.Verdict, got.Detail, c.want)
+		}
+	}
+}
+
+func TestShiftedPartPassesOnlyIfTheTemplateWasSeenUpToItsMargin(t *testing.T) {
+	rail := Region{Exclude: true, Polygon: square(600, 0, 640, 640)}
+	for name, c := range map[string]struct {
+		margin  *float64
+		regions []Region
+		shift   Point
+		want    ProblemCode
+	}{
+		"within the tolerance":         {nil, nil, Point{1, -1}, ""},
+		"to the right":                 {nil, nil, Point{2, 0}, CauseEdgeUnseen},
+		"to the left":                  {nil, nil, Point{-2, 0}, CauseEdgeUnseen},
+		"up":                           {new(0.0), nil, Point{0, -2}, CauseEdgeUnseen},
+		"down":                         {nil, nil, Point{0, 30}, CauseEdgeUnseen},
+		"within the margin":            {new(6.0), nil, Point{-6, 6}, ""},
+		"beyond the margin":            {new(6.0), nil, Point{6, -7}, CauseEdgeUnseen},
+		"only an excluded rail is off": {new(6.0), []Region{rail}, Point{20, 6}, ""},
+		"the side without a rail":      {new(6.0), []Region{rail}, Point{-20, 0}, CauseEdgeUnseen},
+		"a region of another view":     {nil, []Region{{View: "other", Polygon: square(40, 40, 99, 99)}}, Point{20, 0}, CauseEdgeUnseen},
+		"a region within the margin":   {new(6.0), []Region{{Polygon: square(0, 0, 640, 640)}}, Point{6, 6}, ""},
+		"a region beyond the margin":   {new(6.0), []Region{{Polygon: square(10, 10, 630, 630)}}, Point{12, 0}, CauseRegionOutside},
+	} {
+		o := shifted(Box{}, c.shift.X, c.shift.Y)
+		o.Candidates = nil
+		r := aligningRecipe(c.regions...)
+		r.Reference.UnseenMarginPx = c.margin
+		if got := r.Judge(o); got.Cause.Code != c.want || (got.Verdict == Pass) != (c.want == "") {
+			t.Errorf("%s: got %s (%s), want the cause %q", name, got.Verdict, got.Detail, c.want)
+		}
+	}
+	r := aligningRecipe()
+	r.Reference.UnseenMarginPx = nil
+	if got := r.Judge(shifted(Box{100, 100, 110, 110}, 20, 0)); got.Verdict != Fail {
+		t.Errorf("a defect that was seen: got %s, want FAIL", got.Verdict)
+	}
+}
+
+func TestRecipeThatNeedsAMarginIsNamed(t *testing.T) {
+	top := Region{View: "top", Polygon: square(40, 40, 600, 600)}
+	for name, c := range map[string]struct {
+		change func(*Recipe)
+		want   int
+	}{
+		"nothing is stated":    {func(*Recipe) {}, 1},
+		"a margin of 0":        {func(r *Recipe) { r.Reference.UnseenMarginPx = new(0.0) }, 0},
+		"hardly any shift":     {func(r *Recipe) { r.Reference.MaxShiftPx = 1 }, 0},
+		"a located part":       {func(r *Recipe) { r.Reference.Align = AlignRigid }, 0},
+		"tools":                {func(r *Recipe) { r.Tools = map[string]Tool{"t": {}} }, 0},
+		"regions in each view": {func(r *Recipe) { r.Views, r.Regions = []string{"top"}, []Region{top} }, 0},
+		"a view without any":   {func(r *Recipe) { r.Views, r.Regions = []string{"top", "bottom"}, []Region{top} }, 1},
+	} {
+		r := aligningRecipe()
+		r.Reference.UnseenMarginPx = nil
+		if c.change(r); len(r.MarginWarnings()) != c.want {
+			t.Errorf("%s: got %v, want %d warnings", name, r.MarginWarnings(), c.want)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestJudgeVerdict(t *testing.T) {
 		return r
 	}
 	aligned := boardRecipe()
-	aligned.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 5}
+	aligned.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 5, UnseenMarginPx: new(5.0)}
 	nan, inf := math.NaN(), math.Inf(1)
 	tests := []struct {
 		name    string

@@ -198,7 +198,10 @@ type ReferenceSpec struct {
 	// MaxShiftPx is how far the frame may be shifted from the template, in frame pixels. A larger shift gives
 	// ReasonAlignment. For a located part, the shift is measured between their centres, and 0 means no limit.
 	MaxShiftPx float64
-	Search     // used only if Align.Locates
+	// UnseenMarginPx is the width of the template's border that may leave the frame with AlignTranslation. It is nil if
+	// the recipe does not say, and no border may then leave it.
+	UnseenMarginPx *float64
+	Search         // used only if Align.Locates
 }
 
 // KeyFor returns the key of the template image to use for a frame that asks for `named`.

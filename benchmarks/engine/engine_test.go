@@ -80,6 +80,7 @@ func prepareJob(b *testing.B, e *inference.Engine, im inspection.Image, template
 		r.Tiling = inspection.Tiling{Width: tile, Height: tile, Overlap: 128}
 		r.Reference.Align = inspection.AlignTranslation
 		r.Reference.MaxShiftPx = 6
+		r.Reference.UnseenMarginPx = new(6.0)
 	}
 	ref, err := e.Prepare(b.Context(), r)
 	must(b, err)

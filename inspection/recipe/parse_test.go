@@ -437,6 +437,7 @@ func TestParseFaults(t *testing.T) {
 			"regions[0]: its centre is outside reference.mask",
 		},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
+		{"margin without a shift", with("reference: {unseen_margin_px: 3}"), "set align: translation"},
 		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation, rigid`},
 	}
 	for _, tt := range tests {

@@ -48,6 +48,13 @@ func (d *recipeParser) reference() {
 	spec.Mask = d.areas("mask")
 	spec.Window = d.areas("window")
 	spec.Fixtures = d.areas("fixtures")
+	d.alignment()
+	d.unseenMargin()
+}
+
+// alignment reads the key align, and the keys that depend on it.
+func (d *recipeParser) alignment() {
+	spec := &d.recipe.Reference
 	switch d.ref.choice("align", "none", "translation", "rigid", "silhouette") {
 	case "rigid":
 		spec.Align = inspection.AlignRigid
@@ -71,6 +78,16 @@ func (d *recipeParser) reference() {
 	}
 	d.refuseKeys(slices.Concat(locatorKeys, rigidKeys), inspection.AlignRigid, "no part is located")
 	d.refuseKeys(silhouetteKeys, inspection.AlignSilhouette, "no part is located")
+}
+
+// unseenMargin reads the key unseen_margin_px. The alignment must have been read.
+func (d *recipeParser) unseenMargin() {
+	const key = "unseen_margin_px"
+	if d.recipe.Reference.Align != inspection.AlignTranslation {
+		d.refuseKeys([]string{key}, inspection.AlignTranslation, "no shifted template is compared")
+	} else if d.ref.has(key) {
+		d.recipe.Reference.UnseenMarginPx = new(d.ref.number(key, 0, 10_000, 0))
+	}
 }
 
 // refuseKeys records an error for each of the keys that is present, because they need another alignment.

@@ -157,9 +157,14 @@ type referenceKeys struct {
 	// Default: `none`.
 	Align string `yaml:"align"`
 	// The largest accepted shift of the part. For a located part, this is the distance from the part's centre to the
-	// centre of the frame, and must be at least 1. With `align: translation`, a margin of up to this width at the
-	// image's border is not inspected. Values: px of the frame, 0 to 10000. Required with `align: translation`.
+	// centre of the frame, and must be at least 1. Values: px of the frame, 0 to 10000. Required with `align:
+	// translation`.
 	MaxShiftPx float64 `yaml:"max_shift_px"`
+	// The width of the template's border that [a shift may move out of the image](../how-to/recipes.md#the-margin-of-a-shifted-part).
+	// A defect in that border can go unseen. A part that is shifted further cannot pass, unless regions say that the
+	// unseen strip does not matter. The key needs `align: translation`, and has no effect on tools, whose regions must
+	// always be seen. Values: px, 0 to 10000. Default: 0, which allows a shift of 1 px. The status then asks for the key.
+	UnseenMarginPx float64 `yaml:"unseen_margin_px"`
 	// The largest accepted rotation of the part, in either direction. This key and the following keys need `align:
 	// rigid` or `align: silhouette`. Values: degrees, 1 to 180. Default: 180.
 	MaxAngleDeg float64 `yaml:"max_angle_deg"`

@@ -14,7 +14,7 @@ import (
 const recipeText = `# Judges rendered boards, each compared with its product's template.
 name: %[1]s
 model: pcb-pair
-reference: {folder: %[1]s, align: translation, max_shift_px: 6}
+reference: {folder: %[1]s, align: translation, max_shift_px: 6, unseen_margin_px: 6}
 px_per_mm: 48
 %[3]sreport_at: 0.05
 budget: %[2]s

@@ -22,7 +22,7 @@ const Boards = "boards"
 func BoardRecipe(name string) string {
 	return `name: ` + name + `
 model: pcb-pair
-reference: {folder: templates, align: translation, max_shift_px: 6}
+reference: {folder: templates, align: translation, max_shift_px: 6, unseen_margin_px: 6}
 report_at: 0.05
 budget: ` + LongBudget.String() + `
 fallback: REVIEW

@@ -6,15 +6,11 @@ import (
 )
 
 func TestSummaryStatesTheBlindMargin(t *testing.T) {
-	if got := blindMarginNote(
-		"reference: {align: translation, max_shift_px: 60}",
-	); !strings.Contains(
-		got,
-		"up to 60 px",
-	) {
+	got := blindMarginNote("reference: {align: translation, max_shift_px: 60, unseen_margin_px: 8}")
+	if !strings.Contains(got, "up to 8 px") {
 		t.Errorf("got %q, want the margin's width", got)
 	}
-	if got := blindMarginNote("reference: {align: rigid, max_shift_px: 60}"); got != "" {
-		t.Errorf("got %q for a located part, which has no blind margin", got)
+	if got := blindMarginNote("reference: {align: translation, max_shift_px: 60}"); got != "" {
+		t.Errorf("got %q for a recipe that lets no margin leave the image", got)
 	}
 }

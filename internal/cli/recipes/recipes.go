@@ -148,18 +148,18 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 func blindMarginNote(text string) string {
 	var r struct {
 		Reference struct {
-			Align      string  `yaml:"align"`
 			MaxShiftPx float64 `yaml:"max_shift_px"`
+			MarginPx   float64 `yaml:"unseen_margin_px"`
 		} `yaml:"reference"`
 	}
 	err := yaml.Unmarshal([]byte(text), &r)
-	if err != nil || r.Reference.Align != inspection.AlignTranslation.String() || r.Reference.MaxShiftPx == 0 {
+	px := min(r.Reference.MarginPx, r.Reference.MaxShiftPx)
+	if err != nil || px == 0 {
 		return ""
 	}
 	return fmt.Sprintf(
-		"\nBlind margin: a shift can leave up to %g px at the image's border uninspected (max_shift_px).\n"+
-			"A part does not pass if that hides some of a declared region.\n",
-		r.Reference.MaxShiftPx,
+		"\nMargin: a shift can leave up to %g px at the template's border uninspected (unseen_margin_px).\n",
+		px,
 	)
 }
 

@@ -125,7 +125,7 @@ func (c *Catalog) warnings(entry *recipeEntry) (warnings []inspection.Problem) {
 		warnings = append(warnings, inspection.Problemf("RECIPE_WITHOUT_IMAGE_SIZE", "%s", advice))
 	}
 	warnings = slices.Concat(warnings, entry.recipe.Risks(), entry.recipe.ChallengePartWarnings(),
-		entry.recipe.EjectWarnings())
+		entry.recipe.EjectWarnings(), entry.recipe.MarginWarnings())
 	blind := c.blindModels(draft.ResolvedRecipe{Recipe: entry.recipe, Model: entry.model})
 	for _, p := range withoutKnownTools(blind, nil) {
 		warnings = append(warnings, p.Prefixed("the recipe "))

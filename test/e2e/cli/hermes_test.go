@@ -39,7 +39,7 @@ func TestHermesMachineRoutesPanelsByVerdict(t *testing.T) {
 		os.WriteFile(
 			filepath.Join(recipes, "panel.yaml"),
 			[]byte(`{name: panel, model: pcb-pair, budget: 10m, fallback: REVIEW,
-  reference: {folder: templates, align: translation, max_shift_px: 6},
+  reference: {folder: templates, align: translation, max_shift_px: 6, unseen_margin_px: 6},
   classes: {"*": {review_at: 0.49, reject_at: 0.49}},
   report_at: 0.05, views: [left, right], view_units: {left: 1, right: 2}}`),
 			0o600,

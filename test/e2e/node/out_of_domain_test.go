@@ -21,7 +21,12 @@ import (
 func TestOutOfDomainImagesDoNotPass(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t, testutil.WithBoardModel(t))
-	text := strings.Replace(testutil.BoardRecipe(testutil.Boards), ", align: translation, max_shift_px: 6", "", 1)
+	text := strings.Replace(
+		testutil.BoardRecipe(testutil.Boards),
+		", align: translation, max_shift_px: 6, unseen_margin_px: 6",
+		"",
+		1,
+	)
 	n.WriteRecipe("boards.yaml", text)
 	_, dull, err := n.Series.Template(0)
 	testutil.NoError(t, err)
@@ -80,8 +85,15 @@ func TestDisplacedBoardIsDistinguishedFromAnotherProduct(t *testing.T) {
 		return data
 	}
 	n := testutil.NewNode(t, testutil.WithBoardModel(t))
-	n.WriteRecipe("boards.yaml",
-		strings.Replace(testutil.BoardRecipe(testutil.Boards), ", align: translation, max_shift_px: 6", "", 1))
+	n.WriteRecipe(
+		"boards.yaml",
+		strings.Replace(
+			testutil.BoardRecipe(testutil.Boards),
+			", align: translation, max_shift_px: 6, unseen_margin_px: 6",
+			"",
+			1,
+		),
+	)
 	n.WriteRecipe("templates/dense.png", string(traces(20, 10, 0)))
 	n.WriteRecipe("templates/sparse.png", string(traces(300, 12, 100)))
 	n.Start().WaitReady()

@@ -11,6 +11,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   BLURRED: 'Image blurred',
   NOISY: 'Image noisy',
   SHIFTED: 'Part shifted too far',
+  EDGE_UNSEEN: 'Edge of the part out of view',
   UNKNOWN_VIEW: 'Unknown view',
   NOT_LOCATED: 'Part not located',
   WRONG_SHAPE: 'Wrong length or shape',

@@ -9,6 +9,7 @@ export const causes: typeof en = {
   BLURRED: '图像模糊',
   NOISY: '图像噪声过大',
   SHIFTED: '工件偏移过大',
+  EDGE_UNSEEN: '工件边缘超出视野',
   UNKNOWN_VIEW: '未知视图',
   NOT_LOCATED: '未定位到工件',
   WRONG_SHAPE: '长度或形状不对',

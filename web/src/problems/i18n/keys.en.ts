@@ -45,6 +45,7 @@ export const keys = byValue({
   folder: 'folder',
   align: 'how the part is found',
   max_shift_px: 'largest shift',
+  unseen_margin_px: 'margin that may leave the image',
   max_angle_deg: 'largest angle',
   paint_background: 'hidden background',
   silhouette_threshold: 'threshold of the silhouette',

@@ -47,6 +47,7 @@ export const keys: typeof en = {
   folder: '文件夹',
   align: '定位方式',
   max_shift_px: '最大偏移',
+  unseen_margin_px: '允许移出图像的边距',
   max_angle_deg: '最大角度',
   paint_background: '隐藏背景',
   silhouette_threshold: '剪影阈值',

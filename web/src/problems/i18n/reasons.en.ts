@@ -18,6 +18,8 @@ export const reasons = {
     `The image is blurred: sharpness ${p.value}, limit ${p.limit}. Clean the lens, and check the focus.`,
   SHIFTED: (p: Params) =>
     `The part is shifted by ${p.value} px, and the limit is ${p.limit} px. Check the fixture and the trigger.`,
+  EDGE_UNSEEN: (p: Params) =>
+    `A shift has moved ${p.value} px of the part’s edge out of the image, and ${p.limit} px may leave it. Check the fixture and the trigger, or widen the margin on the editor’s tab Template.`,
   UNKNOWN_VIEW: (p: Params) =>
     `The product has no check for the view “${p.view}”. Correct the camera’s view, or add a check.`,
   NOT_LOCATED:

@@ -10,6 +10,8 @@ export const reasons: typeof en = {
   NOISY: (p) => `图像噪声过大：清晰度 ${p.value}，限值 ${p.limit}。请检查相机的增益和线缆。`,
   BLURRED: (p) => `图像模糊：清晰度 ${p.value}，限值 ${p.limit}。请清洁镜头并检查对焦。`,
   SHIFTED: (p) => `工件偏移 ${p.value} px，限值为 ${p.limit} px。请检查夹具和触发。`,
+  EDGE_UNSEEN: (p) =>
+    `偏移使工件边缘有 ${p.value} px 移出图像，允许值为 ${p.limit} px。请检查夹具和触发，或在编辑器的“模板”中加宽边距。`,
   UNKNOWN_VIEW: (p) => `产品没有针对视图“${p.view}”的检查项。请更正相机的视图，或添加检查项。`,
   NOT_LOCATED: '未能定位工件。请确认相机能拍到此产品的一个完整工件。',
   WRONG_SHAPE: '工件的长度或形状不对，或有多余部分伸出。',

@@ -190,6 +190,8 @@ export const warnings = {
     `The check ${p.tool} would pass the mirror image of a good part. Choose the side on which a good part has a positive value.`,
   CHALLENGE_PART_WITHOUT_VALUE: (p: Params) =>
     `The challenge part ${p.serial} could fail for dust, and so hide a check that misses its defect. State which value of this part must fail.`,
+  RECIPE_WITHOUT_MARGIN: (p: Params) =>
+    `${p.recipe} states no margin that may leave the image, so no part passes that is shifted by more than 1 px. Open the editor, and answer its question about the margin.`,
   EJECTS_WITHOUT_IMAGE_LIMITS: (p: Params) =>
     `${p.recipe} only ejects and has no image limit for the light, so a failed lamp would eject good parts unnoticed. Set the lowest brightness on the editor’s tab General.`,
   TOOL_AWAITS_KNOWN_PART: (p: Params) =>

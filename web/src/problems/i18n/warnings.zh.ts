@@ -157,6 +157,8 @@ export const warnings: typeof en = {
   RISK_MIRROR_IMAGE: (p) => `检查项 ${p.tool} 会放行良品的镜像件。请选择使良品测量值为正的一侧。`,
   CHALLENGE_PART_WITHOUT_VALUE: (p) =>
     `点检件 ${p.serial} 可能因灰尘而不合格，从而掩盖检查项的漏检。请注明它的哪个测量值必须不合格。`,
+  RECIPE_WITHOUT_MARGIN: (p) =>
+    `${p.recipe} 未指定允许移出图像的边距，因此偏移超过 1 px 的工件都不会通过。请打开编辑器，回答关于边距的问题。`,
   EJECTS_WITHOUT_IMAGE_LIMITS: (p) =>
     `${p.recipe} 仅剔除，且没有针对光照的图像限值，光源故障时良品会被剔除而无人察觉。请在编辑器的“常规”中设置最低亮度。`,
   TOOL_AWAITS_KNOWN_PART: (p) =>

@@ -14,6 +14,7 @@ import { GridHandle } from './GridHandle.tsx'
 import { PointerColour } from './PointerColour.tsx'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
 import { Ring } from './Ring.tsx'
+import { MarginBand } from './UnseenMargin.tsx'
 
 /** A pointer that moves less has tapped. CSS pixels. */
 const tapTolerance = 5
@@ -42,6 +43,8 @@ interface Props {
   /** Places the shapes on a located part. They cannot be changed there. */
   pose?: Pose
   shapes: ShownShape[]
+  /** The width of the image's border that may go unseen. */
+  margin: number
   selected?: ShownShape
   onSelect(id?: string): void
   /** With it, dragging or Enter draws a box. */
@@ -102,6 +105,7 @@ export function Drawing({
   idle,
   isStale,
   pose = identity,
+  margin,
   draft,
   drawsCircle,
   ring,
@@ -218,6 +222,7 @@ export function Drawing({
         else onSelect(pressed.current!.id)
       }}
     >
+      <MarginBand size={size} px={margin} place={(corners) => toPoints(viewport, corners)} />
       {stacked.map((shape) => {
         const isSelected = shape.id === selected?.id
         const outline = (isSelected && dragged) || shape

@@ -11,6 +11,7 @@ import { ChoiceSetting, FlagSetting, Input, NameSetting, NumberSetting } from '.
 import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LocatorChoice } from './LocatorChoice.tsx'
+import { MarginSetting } from './UnseenMargin.tsx'
 import { boundsOf, boxOutline, isLocator, keysAt, listAt } from './recipe.ts'
 import { regionTexts, renameCheck, setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
 import { outlinesOf } from './toolKinds.ts'
@@ -187,7 +188,6 @@ export function LocatorSettings() {
   if (isRefused && !wasRefused) setWasRefused(true)
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
-  const maxShift = Number(valueAt(recipe, at('max_shift_px')))
   const choose = (chosen: string) => changeText((yaml) => setAlign(yaml, chosen), 'align')
   return (
     <>
@@ -203,9 +203,7 @@ export function LocatorSettings() {
         />
       )}
       {align === 'translation' && <p className="muted">{text.correctShiftHint}</p>}
-      {align === 'translation' && maxShift > 0 && (
-        <p className="muted">{text.blindMargin(maxShift)}</p>
-      )}
+      <MarginSetting />
       {align === 'silhouette' && (
         <FlagSetting
           label={text.hideBackground}

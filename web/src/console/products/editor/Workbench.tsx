@@ -28,6 +28,7 @@ import { NotVerified } from './Questions.tsx'
 import { textAt, toolsOf } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { TemplatePanel } from './TemplatePanel.tsx'
+import { MarginQuestion, marginOf } from './UnseenMargin.tsx'
 import { useBench, type Bench } from './useBench.ts'
 import { useWholeImage } from './useWholeImage.ts'
 
@@ -150,6 +151,7 @@ export function Workbench({ trial, mistakes, templateVerdict, firstCheck, notes,
         {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a viewer's keyboard must scroll it */}
         <div key={section} className="panel-body" tabIndex={readOnly ? 0 : undefined}>
           {notes}
+          <MarginQuestion />
           {section === 'checks' && <ChecksPanel bench={bench} />}
           {section === 'add' && <AddPanel bench={bench} />}
           {section === 'template' && <TemplatePanel bench={bench} />}
@@ -198,6 +200,7 @@ function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
           label={trial.image ? text.sampleShown : text.templateShown}
           pose={moves && judgement ? poseOf(judgement) : undefined}
           shapes={moves && !isLocated ? [] : [...bench.shapes, ...bench.boxes]}
+          margin={trial.image ? 0 : marginOf(recipe)}
           selected={bench.box ?? bench.selected}
           onSelect={bench.select}
           onDrawn={bench.draw}

@@ -243,7 +243,7 @@ const locatorKeys = [
 
 /** The keys of the section "reference" that each alignment allows. */
 const alignKeys: Record<string, string[]> = {
-  translation: ['max_shift_px'],
+  translation: ['max_shift_px', 'unseen_margin_px'],
   rigid: [...locatorKeys, 'min_score', 'patterns'],
   silhouette: [...locatorKeys, 'silhouette_threshold', 'area_px', 'length_px', 'paint_background'],
 }

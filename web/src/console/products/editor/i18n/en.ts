@@ -30,7 +30,14 @@ export const en = {
   locator: 'Locating the part',
   correctShift: 'Correct a small shift',
   correctShiftHint: 'The camera must name the template of each image, by its view or reference.',
-  blindMargin: (px: number) => `A shift can leave up to ${px} px at the border uninspected.`,
+  margin: {
+    label: 'Margin that may leave the image, px',
+    hint: 'A part that is shifted further cannot pass. A defect in the shaded margin can go unseen.',
+    question:
+      'How much of the template’s edge may leave the image when a part is shifted? Until you answer, no part passes that is shifted by more than 1 px.',
+    accept: 'Use this margin',
+    shown: 'The template with its margin',
+  },
   searchLimits: 'Limits of the search',
   alignHint: byValue({
     rigid: 'The checks follow the part. Without a locator pattern, all its edges are searched for.',

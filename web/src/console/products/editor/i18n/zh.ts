@@ -24,7 +24,14 @@ export const zh: typeof en = {
   locator: '工件定位',
   correctShift: '校正少量平移',
   correctShiftHint: '相机必须通过视图或模板名称指明每张图像的模板。',
-  blindMargin: (px) => `发生平移时，图像边缘最多有 ${px} 像素不被检测。`,
+  margin: {
+    label: '允许移出图像的边距（像素）',
+    hint: '偏移更大的工件不会通过。阴影边距内的缺陷可能看不到。',
+    question:
+      '工件偏移时，模板边缘允许有多少移出图像？在回答之前，偏移超过 1 像素的工件都不会通过。',
+    accept: '使用此边距',
+    shown: '模板及其边距',
+  },
   searchLimits: '定位限值',
   alignHint: {
     rigid: '各检查项跟随工件。未画定位特征时，查找工件的全部边缘。',
