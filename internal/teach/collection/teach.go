@@ -228,6 +228,9 @@ func (d Deps) teachTool(
 		return made, err
 	}
 	made.Recipe = *change
+	if err := d.stateSharpnessScale(ctx, &made, resolved.Recipe, req.Base); err != nil {
+		return made, err
+	}
 	if err := writeObjectSizes(&made, resolved.Recipe, req.Name); err != nil {
 		return made, err
 	}
