@@ -33,6 +33,7 @@ test('the editor asks for the margin once, and shades it on the template', async
   await review.button('Use this margin').click()
   await expect(question).toBeHidden()
   await expect(band).toBeVisible()
+  await expect(page.getByText(/states no margin/)).toHaveCount(0)
   await page.locator('.panel-tabs').getByRole('button', { name: 'Template' }).click()
   await expect(margin).toHaveValue('6')
   await auditConsole(review, 'margin-shown', { quick: true })

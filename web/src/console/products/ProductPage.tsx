@@ -34,6 +34,7 @@ const shownElsewhere = (active: Recipe, tab: string) => [
   'RECIPE_LOADING', // the header
   'RECIPE_UNPROVEN', // the header, and the tab Run
   ...(tab === 'run' ? ['TOOL_AWAITS_KNOWN_PART'] : []), // the card that confirms the part
+  ...(tab === 'checks' ? ['RECIPE_WITHOUT_MARGIN'] : []), // the editor's question
   ...(tab === 'models' ? [] : ['MODEL_UNVALIDATED']),
 ]
 
