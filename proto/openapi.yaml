@@ -17246,6 +17246,10 @@ components:
           additionalProperties:
             type: string
           description: The answers to the questions of an earlier response, as in TryImageRequest.
+        unseenMarginPx:
+          type: number
+          description: The width of the template's border that a shift may move out of the image, in px. It applies to an imported model with a template. Without it, no part passes that is shifted by more than 1 px, and the status asks for it.
+          format: double
       description: A person's choices for a new product. Over HTTP, images of good parts are uploaded beside this message.
     ProposeRecipeResponse:
       type: object

@@ -25,7 +25,7 @@ async function soften(page: Page, file: string): Promise<void> {
       const canvas = Object.assign(document.createElement('canvas'), { width, height })
       const context = canvas.getContext('2d')!
       context.drawImage(image, 0, 0)
-      context.filter = 'blur(1px)'
+      context.filter = 'blur(2px)'
       context.drawImage(image, 0, 0)
       return canvas.toDataURL('image/jpeg', 0.92)
     },

@@ -7966,6 +7966,11 @@ export interface components {
             answers?: {
                 [key: string]: string;
             };
+            /**
+             * Format: double
+             * @description The width of the template's border that a shift may move out of the image, in px. It applies to an imported model with a template. Without it, no part passes that is shifted by more than 1 px, and the status asks for it.
+             */
+            unseenMarginPx?: number;
         };
         ProposeRecipeResponse: {
             /** @description The recipe's text. Its tool and its region have the name of the card, unless a model checks the whole image. */

@@ -66,6 +66,8 @@ func (d Deps) toChoices(r *proposeRequest) (firstrecipe.Request, error) {
 		PxPerMM:     r.GetPxPerMm(),
 		Budget:      r.GetCycleTime().AsDuration(),
 		HasTemplate: r.GetTemplate(),
+
+		UnseenMarginPx: r.UnseenMarginPx,
 	}
 	for _, class := range r.GetClasses() {
 		req.Classes = append(req.Classes, inspection.SortClass{Name: class.GetName(), Pass: class.GetPass()})
@@ -76,9 +78,9 @@ func (d Deps) toChoices(r *proposeRequest) (firstrecipe.Request, error) {
 	switch {
 	case req.Name == "":
 		return req, fmt.Errorf("%w: the product has no name: give it in the field recipe", inspection.ErrInvalid)
-	case !(req.Threshold >= 0 && req.Threshold <= 1 && req.PxPerMM >= 0 && req.Budget >= 0):
+	case !(req.Threshold >= 0 && req.Threshold <= 1 && req.PxPerMM >= 0 && req.Budget >= 0 && r.GetUnseenMarginPx() >= 0):
 		return req, fmt.Errorf("%w: a number is out of range: give a threshold from 0 to 1, "+
-			"and no negative px_per_mm or cycle_time", inspection.ErrInvalid)
+			"and no negative px_per_mm, cycle_time or unseen_margin_px", inspection.ErrInvalid)
 	case req.Card == firstrecipe.Print:
 		req.Model = r.GetModel()
 	case model != "":

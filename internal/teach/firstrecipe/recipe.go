@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -54,6 +55,8 @@ type Request struct {
 	// compares each frame with it. Reference is used instead if teaching has made a template.
 	HasTemplate bool
 	Reference   inspection.ReferenceSpec
+	// UnseenMarginPx is the border of an imported model's template that may leave the image, or nil if nobody has said.
+	UnseenMarginPx *float64
 
 	// Sizes has the size of each image. Good has the measurements from which the image limits come. If Good is empty,
 	// teaching must add the limits.
@@ -210,7 +213,17 @@ func (req Request) referenceSection(card Card) string {
 	case !req.HasTemplate:
 		return recipe.ReferenceYAML(req.Reference, folder)
 	case card.Name == Model:
-		return fmt.Sprintf("reference:\n  folder: %q\n  align: translation\n  max_shift_px: %d\n", folder, maxShiftPx)
+		shift, margin := float64(maxShiftPx), ""
+		if px := req.UnseenMarginPx; px != nil {
+			shift = max(shift, math.Ceil(math.Hypot(*px, *px))) // The margin holds along each axis.
+			margin = fmt.Sprintf("  unseen_margin_px: %g\n", *px)
+		}
+		return fmt.Sprintf(
+			"reference:\n  folder: %q\n  align: translation\n  max_shift_px: %g\n%s",
+			folder,
+			shift,
+			margin,
+		)
 	}
 	return fmt.Sprintf("reference:\n  folder: %q\n", folder)
 }

@@ -57,9 +57,12 @@ type ProposeRecipeRequest struct {
 	// The camera and calibration to assume for the first image, as in TryImageRequest.
 	Optics *Optics `protobuf:"bytes,13,opt,name=optics,proto3" json:"optics,omitempty"`
 	// The answers to the questions of an earlier response, as in TryImageRequest.
-	Answers       map[string]string `protobuf:"bytes,14,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Answers map[string]string `protobuf:"bytes,14,rep,name=answers,proto3" json:"answers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The width of the template's border that a shift may move out of the image, in px. It applies to an imported model
+	// with a template. Without it, no part passes that is shifted by more than 1 px, and the status asks for it.
+	UnseenMarginPx *float64 `protobuf:"fixed64,15,opt,name=unseen_margin_px,json=unseenMarginPx,proto3,oneof" json:"unseen_margin_px,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ProposeRecipeRequest) Reset() {
@@ -188,6 +191,13 @@ func (x *ProposeRecipeRequest) GetAnswers() map[string]string {
 		return x.Answers
 	}
 	return nil
+}
+
+func (x *ProposeRecipeRequest) GetUnseenMarginPx() float64 {
+	if x != nil && x.UnseenMarginPx != nil {
+		return *x.UnseenMarginPx
+	}
+	return 0
 }
 
 // An object in px of its image.
@@ -365,7 +375,7 @@ var File_assay_v1_first_recipe_proto protoreflect.FileDescriptor
 
 const file_assay_v1_first_recipe_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/first_recipe.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc9\x04\n" +
+	"\x1bassay/v1/first_recipe.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x15assay/v1/trials.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x8d\x05\n" +
 	"\x14ProposeRecipeRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x12\n" +
 	"\x04card\x18\x02 \x01(\tR\x04card\x12'\n" +
@@ -382,10 +392,12 @@ const file_assay_v1_first_recipe_proto_rawDesc = "" +
 	"cycle_time\x18\v \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12\x1a\n" +
 	"\tpx_per_mm\x18\f \x01(\x01R\apxPerMm\x12(\n" +
 	"\x06optics\x18\r \x01(\v2\x10.assay.v1.OpticsR\x06optics\x12E\n" +
-	"\aanswers\x18\x0e \x03(\v2+.assay.v1.ProposeRecipeRequest.AnswersEntryR\aanswers\x1a:\n" +
+	"\aanswers\x18\x0e \x03(\v2+.assay.v1.ProposeRecipeRequest.AnswersEntryR\aanswers\x12-\n" +
+	"\x10unseen_margin_px\x18\x0f \x01(\x01H\x00R\x0eunseenMarginPx\x88\x01\x01\x1a:\n" +
 	"\fAnswersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"X\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
+	"\x11_unseen_margin_px\"X\n" +
 	"\n" +
 	"SeenObject\x12\x1f\n" +
 	"\x03box\x18\x01 \x01(\v2\r.assay.v1.BoxR\x03box\x12)\n" +
@@ -448,6 +460,7 @@ func file_assay_v1_first_recipe_proto_init() {
 	file_assay_v1_calibrations_proto_init()
 	file_assay_v1_trials_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_first_recipe_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -12,6 +12,7 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { askFirstRecipe } from './editor/firstRecipe.ts'
 import { keyOf } from './editor/recipe.ts'
+import { isMargin, MarginField, MarginPreview } from './editor/UnseenMargin.tsx'
 import { texts } from './i18n/index.ts'
 import { parse, valueAt } from './editor/yamlEdit.ts'
 import { toForm } from './try/api.ts'
@@ -80,6 +81,7 @@ function Form({
   const [name, setName] = useState(proposedName)
   const [threshold, setThreshold] = useState('0.5')
   const [good, setGood] = useState(model.labels.filter((it) => goodClass.test(it)))
+  const [margin, setMargin] = useState('')
   const [step, setStep] = useState(0)
   const needsReference = /"(reference|difference)"/.test(
     JSON.stringify(valueAt(manifest, ['inputs'])),
@@ -99,6 +101,7 @@ function Form({
     template: Boolean(reference),
     classes: good.map((it) => ({ name: it, pass: true })),
     threshold: Number(threshold),
+    unseenMarginPx: isMargin(margin) ? Number(margin) : undefined,
     cycleTime: `${budgetFor(judged) / 1000}s`,
   })
   // Without images, the recipe has no image limits, so the model judges every sample.
@@ -109,7 +112,7 @@ function Form({
   const subject = useAnswer(
     useMemo(
       () => (needsReference && !reference ? undefined : askSubject),
-      [threshold, good, reference],
+      [threshold, good, reference, margin],
     ),
   )
   const trial = useTrial(subject.value, { reference: subject.value?.templates.map(keyOf)[0] }, 300)
@@ -192,6 +195,12 @@ function Form({
                 onChosen={([first]) => 'file' in first && setReference(first.file)}
               />
             )}
+            {reference && (
+              <>
+                <MarginField value={margin} onChange={setMargin} />
+                <MarginPreview template={reference} px={Number(margin)} />
+              </>
+            )}
             <div className="defect-classes" role="group" aria-label={text.classes}>
               <p>{text.classes}</p>
               {model.labels.map((it) => (
@@ -226,7 +235,12 @@ function Form({
             <button
               className="button-primary"
               disabled={
-                !name || isTaken || pending || Boolean(subject.error) || golden.length === 0
+                !name ||
+                isTaken ||
+                pending ||
+                (needsReference && !isMargin(margin)) ||
+                Boolean(subject.error) ||
+                golden.length === 0
               }
               onClick={create}
             >

@@ -3,12 +3,13 @@ import { useState } from 'react'
 import type { Point, Size } from '../../../viewer/geometry.ts'
 import { Field, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { cornersOf } from '../try/Stage.tsx'
+import { cornersOf, useBitmap } from '../try/Stage.tsx'
 import { useEditing } from './context.ts'
 import { NumberSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { listAt, textAt, type Recipe } from './recipe.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
+import './margin.css'
 
 const path = ['reference', 'unseen_margin_px']
 
@@ -84,4 +85,24 @@ export function MarginBand({ size: { width, height }, px, place }: BandProps) {
     place(cornersOf({ x1: by, y1: by, x2: width - by, y2: height - by }))
   const inner = inset(Math.min(px, width / 2, height / 2))
   return <path className="unseen-margin" d={`M${inset(0)}Z M${inner}Z`} />
+}
+
+const asPoints = (corners: Point[]) => corners.map(({ x, y }) => `${x},${y}`).join(' ')
+
+/** A small copy of the template with its margin, for a form that has no editor beside it. */
+export function MarginPreview({ template, px }: { template: File; px: number }) {
+  const text = useTexts(texts).margin
+  const { value: bitmap } = useBitmap(template)
+  if (!bitmap) return null
+  const { width, height } = bitmap
+  const draw = (canvas: HTMLCanvasElement | null) =>
+    canvas?.getContext('2d')!.drawImage(bitmap, 0, 0)
+  return (
+    <div className="margin-preview" role="img" aria-label={text.shown}>
+      <canvas ref={draw} width={width} height={height} />
+      <svg viewBox={`0 0 ${width} ${height}`}>
+        <MarginBand size={bitmap} px={px} place={asPoints} />
+      </svg>
+    </div>
+  )
 }
