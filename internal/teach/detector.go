@@ -167,7 +167,7 @@ func (k detector) train(
 		leftOut.add("of this problem ("+d.Skipped[key]+")", key)
 	}
 	out.Detector = detectorReport(task, d, req.items)
-	out.Detected = DetectorFacts{Use: k.use, Counts: usualCounts(task, d, req.items)}
+	out.Detected = DetectorFacts{Use: k.use}
 	for _, boxes := range d.Learned {
 		for _, part := range boxes {
 			out.Detected.BoxPx = max(out.Detected.BoxPx, part.Box.W(), part.Box.H())
@@ -179,34 +179,8 @@ func (k detector) train(
 
 // DetectorFacts contains what a recipe takes from the images of its taught detector.
 type DetectorFacts struct {
-	Use inspection.DetectorUse
-	// Counts has the number of objects of each class, as most images with objects show them.
-	Counts map[string]int
-	BoxPx  float64 // BoxPx is the longest side of any learned box, in px of the frame.
-}
-
-// usualCounts returns DetectorFacts.Counts. Among equally common counts, it takes those of the image that was added
-// first. A range over all images would not do, because people also teach from images with a part too few.
-func usualCounts(t worker.TrainTask, d worker.Detected, items []inspection.TestItem) map[string]int {
-	examples := slices.Clone(t.New)
-	slices.SortStableFunc(examples, func(a, b worker.Example) int {
-		return items[a.Image].At.Compare(items[b.Image].At)
-	})
-	var all []map[string]int
-	frequency := map[string]int{}
-	for _, e := range examples {
-		counts := map[string]int{}
-		for _, part := range d.Learned[e.Key()] {
-			counts[part.Class]++
-		}
-		if len(counts) > 0 {
-			all = append(all, counts)
-			frequency[fmt.Sprint(counts)]++
-		}
-	}
-	return slices.MaxFunc(all, func(a, b map[string]int) int {
-		return frequency[fmt.Sprint(a)] - frequency[fmt.Sprint(b)]
-	})
+	Use   inspection.DetectorUse
+	BoxPx float64 // BoxPx is the longest side of any learned box, in px of the frame.
 }
 
 func detectorReport(t worker.TrainTask, d worker.Detected, items []inspection.TestItem) *assayv1.DetectorReport {
@@ -256,8 +230,8 @@ func detectorWarnings(r *assayv1.DetectorReport, c train.Choice, use inspection.
 			"Give it a smaller region, or use a GPU", c.PartTime.Milliseconds())
 	}
 	for _, pair := range r.GetConfused() {
-		warn("the classes %s and %s are often confused. Use the detector as a finder, "+
-			"and teach a classifier on each object", pair.GetFirst(), pair.GetSecond())
+		warn("the classes %s and %s are often confused. A classifier on each object tells them apart better: "+
+			"teach a new product from the same boxes with --detect --classes", pair.GetFirst(), pair.GetSecond())
 	}
 	if r.GetSameSize() && use.LearnsParts() {
 		warn("all boxes have one size, so the size of the objects is not checked")

@@ -234,7 +234,10 @@ func (d Deps) teachTool(
 	if err := writeObjectSizes(&made, resolved.Recipe, req.Name); err != nil {
 		return made, err
 	}
-	if err := fitToDetector(&made, resolved.Recipe, tool, req.Base); err != nil {
+	if err := widenMargins(&made, resolved.Recipe, tool, req.Base); err != nil {
+		return made, err
+	}
+	if err := d.fitGuards(ctx, &made, resolved.Recipe, req); err != nil {
 		return made, err
 	}
 	fitImageLimits(&made, resolved.Recipe, tool, req.Base == nil)
