@@ -49,7 +49,8 @@ If the classifier has several regions, put an image into CLASS/REGION/, or into 
 region shows that class.
 
 With --detect, give a folder with a COCO file or YOLO's labels/, in which every part has a box. Two
-to ten images suffice. The new product counts the parts of each class. See docs/how-to/detect.md.
+to ten images suffice. The new product counts the parts of each class. With --detect --classes, it
+finds the parts, and a classifier gives each its class. See docs/how-to/detect.md.
 
 'assay products export' downloads a released model. See docs/how-to/teach.md.
 
@@ -94,6 +95,7 @@ func TeachCommand(a *cli.App) *cobra.Command {
 			"  assay teach --name bottle --decisions\n" +
 			"  assay teach --recipe my-recipes/housing.yaml labelled-housings/\n" +
 			"  assay teach --detect --name crate marked-crates/\n" +
+			"  assay teach --detect --classes --name screws --pass long,short marked-screws/\n" +
 			"  assay teach --classes --name juice --pass banana,cherry juices/",
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			if err := t.parseFlags(cmd.Flags()); err != nil {
@@ -123,7 +125,8 @@ func TeachCommand(a *cli.App) *cobra.Command {
 	f.StringVar(&t.levels, "levels", "",
 		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
 	f.BoolVar(&t.classes, "classes", false,
-		"teach a classifier, which gives each image one class, from a subfolder for each class")
+		"teach a classifier, which gives each image one class, from a subfolder for each class; "+
+			"with --detect, it gives each part the class of its box")
 	f.BoolVar(&t.detect, "detect", false,
 		"teach a detector, which finds and counts parts, from images in which every part has a box")
 	f.BoolVar(&t.defects, "defects", false, "with --detect: the boxes are defects, and each one fails the part")

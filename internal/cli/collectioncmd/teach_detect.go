@@ -23,8 +23,11 @@ func (t *teaching) checkDetectFlags() error {
 	switch {
 	case !t.detect && (t.defects || t.finder):
 		return fmt.Errorf("%w: --defects and --finder say what a detector is for: add --detect", usage.Err)
-	case t.detect && t.classes, t.defects && t.finder:
-		return fmt.Errorf("%w: --classes, --defects and --finder teach different things: give only one", usage.Err)
+	case t.defects && (t.classes || t.finder):
+		return fmt.Errorf(
+			"%w: --defects marks no parts, so it does not go with --classes or --finder: give only one",
+			usage.Err,
+		)
 	}
 	return nil
 }
@@ -69,9 +72,11 @@ func (t *teaching) detectorUse() (inspection.DetectorUse, error) {
 		return t.recipe.Tool(t.detectorTools()[0]).Detector, nil
 	case t.defects:
 		return inspection.DetectorDefects, nil
+	case t.classes:
+		return inspection.DetectorFinder, nil
 	case t.finder && len(t.labels.Good) == 0:
 		return "", fmt.Errorf("%w: a finder hands its objects to a surface check, which needs good parts: "+
-			"name a folder of images with only good objects with --good", usage.Err)
+			"name a folder of images with only good objects with --good, or sort the objects with --classes", usage.Err)
 	case t.finder:
 		return inspection.DetectorFinder, nil
 	}
@@ -97,6 +102,11 @@ func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload
 	if err != nil {
 		return nil, err
 	}
+	choices := detectorChoices(use)
+	sorts, err := t.chooseObjectClasses(boxed, choices)
+	if err != nil {
+		return nil, err
+	}
 	var files, parts []upload.File
 	if len(labelled.Images) > 0 {
 		if files, err = t.addLabelled(ctx, labelled); err != nil {
@@ -105,11 +115,15 @@ func (t *teaching) addForDetector(ctx context.Context, paths []string) ([]upload
 	}
 	if len(boxed.Images) > 0 {
 		printBoxes(t.remarks, boxed)
-		parts, err = t.addParts(ctx, boxed)
+		parts, err = t.addParts(ctx, boxed, sorts)
 	}
 	files = append(files, parts...)
 	if err == nil && t.recipe == nil {
-		err = t.teachFirstRecipe(ctx, detectorChoices(use, files))
+		choices.Items = proto.MapSlice(files, func(f upload.File) string { return f.Item })
+		err = t.teachFirstRecipe(ctx, choices)
+	}
+	if err == nil && sorts {
+		err = t.labelObjects(ctx, parts)
 	}
 	return files, err
 }
@@ -175,13 +189,21 @@ func listCounts(counts map[string]int32) string {
 	return strings.Join(entries, ", ")
 }
 
-// addParts adds images that are neither good nor bad, and gives them the boxes of their parts.
-func (t *teaching) addParts(ctx context.Context, set layout.Set) ([]upload.File, error) {
+// addParts adds images that are neither good nor bad, and gives them the boxes of their parts. If a classifier sorts the
+// parts, the detector learns them all as one class.
+func (t *teaching) addParts(ctx context.Context, set layout.Set, areSorted bool) ([]upload.File, error) {
+	oneClass := ""
+	if areSorted {
+		oneClass = finderClass(set.Classes())
+	}
 	uploaded, _, err := t.upload(ctx, set, true)
 	for i := 0; err == nil && i < len(uploaded); i++ {
 		labels := &assayv1.PartLabels{}
 		for _, part := range partsOf(uploaded[i].Image).Boxes {
-			labels.Boxes = append(labels.Boxes, &assayv1.PartBox{Box: proto.FromBox(part.Box), Class: part.Class})
+			labels.Boxes = append(
+				labels.Boxes,
+				&assayv1.PartBox{Box: proto.FromBox(part.Box), Class: cmp.Or(oneClass, part.Class)},
+			)
 		}
 		_, err = t.update(ctx, &assayv1.UpdateTestItemsRequest{Items: []string{uploaded[i].Item}, PartLabels: labels})
 	}
@@ -189,17 +211,15 @@ func (t *teaching) addParts(ctx context.Context, set layout.Set) ([]upload.File,
 }
 
 // detectorChoices returns the choices for a new product with a detector on the whole image.
-func detectorChoices(use inspection.DetectorUse, files []upload.File) *assayv1.ProposeRecipeRequest {
-	choices := map[inspection.DetectorUse]*assayv1.ProposeRecipeRequest{
+func detectorChoices(use inspection.DetectorUse) *assayv1.ProposeRecipeRequest {
+	return map[inspection.DetectorUse]*assayv1.ProposeRecipeRequest{
 		inspection.DetectorCount:   {Card: "parts"},
 		inspection.DetectorDefects: {Card: "defects"},
 		inspection.DetectorFinder:  {Card: "objects", Each: "surface"},
 	}[use]
-	choices.Items = proto.MapSlice(files, func(f upload.File) string { return f.Item })
-	return choices
 }
 
-// printDetector reports the test of a detector, and the counts that its recipe has got.
+// printDetector reports the test of a detector.
 func printDetector(out io.Writer, r *assayv1.DetectorReport) {
 	fmt.Fprintf(out, "It has learned %d images with these boxes: %s.\n", r.GetImages(), listCounts(r.GetClasses()))
 	var objects, missed, extra, wrong int
@@ -218,9 +238,5 @@ func printDetector(out io.Writer, r *assayv1.DetectorReport) {
 	if extra > 0 {
 		fmt.Fprintln(out, "An extra box may show an object whose label is missing. "+
 			"Teach on the product's page to see these boxes, or add --json.")
-	}
-	if counts := r.GetNewCounts(); len(counts) > 0 {
-		fmt.Fprintf(out, "The recipe expects exactly %s, as most of the images show. "+
-			"Change that under expect, or on the product's page.\n", listCounts(counts))
 	}
 }

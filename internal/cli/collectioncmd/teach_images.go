@@ -183,9 +183,18 @@ func (t *teaching) chooseClasses(ctx context.Context, names []string) error {
 	if len(names) < inspection.MinSortClasses {
 		return fmt.Errorf("%w: there are fewer than two subfolders: give one for each class", usage.Err)
 	}
+	classes, err := t.chosenClasses(names)
+	if err != nil {
+		return err
+	}
+	return t.teachFirstRecipe(ctx, &assayv1.ProposeRecipeRequest{Card: "kind", Classes: classes})
+}
+
+// chosenClasses returns the classes of a new classifier, and says which of them pass.
+func (t *teaching) chosenClasses(names []string) (classes []*assayv1.ChosenClass, _ error) {
 	for _, name := range t.pass {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf(
+			return nil, fmt.Errorf(
 				"%w: --pass %q is not a class: choose from %s",
 				usage.Err,
 				name,
@@ -199,18 +208,13 @@ func (t *teaching) chooseClasses(ctx context.Context, names []string) error {
 	if len(t.pass) == 0 {
 		fmt.Fprintln(t.remarks, "Warning: no class passes. Name those that may with --pass, or in the recipe.")
 	}
-	choices := &assayv1.ProposeRecipeRequest{Card: "kind"}
-	for _, name := range names {
-		choices.Classes = append(choices.Classes, &assayv1.ChosenClass{Name: name, Pass: slices.Contains(t.pass, name)})
-	}
-	if err := t.teachFirstRecipe(ctx, choices); err != nil {
-		return err
-	}
 	fmt.Fprintln(t.remarks, "The recipe gets these classes:")
-	for _, c := range t.recipe.Classifier.Classes {
-		fmt.Fprintf(t.remarks, "  - {name: %q, number: %d, pass: %t}\n", c.Name, c.Number, c.Pass)
+	for i, name := range names {
+		passes := slices.Contains(t.pass, name)
+		classes = append(classes, &assayv1.ChosenClass{Name: name, Pass: passes})
+		fmt.Fprintf(t.remarks, "  - {name: %q, number: %d, pass: %t}\n", name, i+1, passes)
 	}
-	return nil
+	return classes, nil
 }
 
 // labelClasses gives the uploaded images the classes of their folders. Copies of one image may lie in several folders,

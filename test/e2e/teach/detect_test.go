@@ -139,6 +139,7 @@ func TestTaughtFinderHandsItsObjectsOn(t *testing.T) {
 		"--good", good, dir)
 	testutil.WantText(t, out, "nothing is tested", "of 8 good images")
 	testutil.WantText(t, l.MustAssay("recipes", "cover"), "margin_px: 18")
+	l.wantForeignObjectStopped(3, threeDiscs(3))
 	j := l.send("holed", renderDiscs(20, withHole(20))).Judgement
 	objects := j.Regions[1].Objects
 	if len(objects) != 3 || j.Verdict != inspection.Review {
