@@ -90,11 +90,21 @@ test('real bottles are counted within 25 clicks of an empty node', async ({
     await button('Done').click()
     await expect(field(page, 'Fewest of “bottle”')).toHaveValue('3')
     await expectVerdict(page, 'PASS')
+    await expect(panel(page)).toContainText('does not look for foreign objects')
+  })
+
+  await test.step('the range of the two images is only offered', async () => {
+    await job.uncounted(async () => {
+      await expect(panel(page)).toContainText('a wider rule: 2 to 3 of “bottle”')
+      await tryFiles(page, twoBottles)
+      await expectVerdict(page, 'REVIEW')
+      await auditEditor(review, 'detect-offer')
+    })
+    await review.button('Keep the exact count').click()
   })
 
   await test.step('the released count fails one bottle too few', async () => {
     await job.uncounted(async () => {
-      await tryFiles(page, twoBottles)
       await expectVerdict(page, 'FAIL')
       await auditEditor(review, 'detect-count')
     })

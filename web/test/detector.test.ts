@@ -1,6 +1,7 @@
 import { assert, test } from 'vitest'
 import { parseRecipe } from '../src/console/products/editor/recipe.ts'
 import * as boxes from '../src/console/products/editor/tools/detector/boxes.ts'
+import { settleOffer } from '../src/console/products/editor/tools/detector/counts.ts'
 import type { DetectorReport } from '../src/wire.gen.ts'
 
 const image = { width: 200, height: 100 }
@@ -34,5 +35,22 @@ test('teaching adds new counts, keeps typed ones, and drops those of vanished cl
   }
   assert.deepEqual(parseRecipe(boxes.withTaughtRules(yaml, '', taught, report as DetectorReport)), {
     classes: { cap: { expect: 5 }, bottle: { expect: 3 }, '*': { ignore: true } },
+  })
+})
+
+test('an offer and the guards come from teaching, and the offer is accepted or declined as a whole', () => {
+  const yaml = 'objects: {ignore_foreign: true}\nclasses: {m4: {expect: 1}, m5: {expect: 1}}\n'
+  const taught = `objects: {foreign_contrast: 0, offered_total: {min: 2, max: 2}}
+classes: {m4: {expect: 1, offered: {min: 0, max: 2}}, m5: {expect: 1}}\n`
+  const report: Partial<DetectorReport> = { classes: { m4: 4, m5: 3 }, newCounts: {} }
+  const offered = boxes.withTaughtRules(yaml, '', taught, report as DetectorReport)
+  const guards = { ignore_foreign: true, foreign_contrast: 0 }
+  assert.deepEqual(parseRecipe(settleOffer(offered, [], true)), {
+    objects: { ...guards, total: 2 },
+    classes: { m4: { expect: { min: 0, max: 2 } }, m5: { expect: 1 } },
+  })
+  assert.deepEqual(parseRecipe(settleOffer(offered, [], false)), {
+    ...parseRecipe(yaml),
+    objects: guards,
   })
 })

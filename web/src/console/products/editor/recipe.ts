@@ -297,7 +297,9 @@ export function toTools(yaml: string, { width, height }: Size): string {
   if (recipe.model === undefined) return yaml
   if (recipe.sort || recipe.detector) {
     // The labels and the values for the PLC know such a model's whole image as the region "image".
-    const keys = ['model', 'sort', 'unsure', 'detector', 'classes'].filter((key) => key in recipe)
+    const keys = ['model', 'sort', 'unsure', 'detector', 'objects', 'classes'].filter(
+      (key) => key in recipe,
+    )
     const tool = recipe.sort ? 'kind' : String(recipe.detector)
     const whole = boxOutline([0, 0, width, height])
     return addShape(nestKeys(yaml, keys, 'tools', tool), 'region', whole, { name: 'image', tool })

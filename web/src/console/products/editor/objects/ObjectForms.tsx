@@ -6,7 +6,7 @@ import { parseVerdict } from '../../../../state/item.ts'
 import { VerdictBadge } from '../../../../ui/badges.tsx'
 import { useRequest } from '../../../../ui/hooks.ts'
 import type { RegionResult } from '../../../../wire.gen.ts'
-import { Checkbox, ErrorText, Field } from '../../../ui/layout.tsx'
+import { Checkbox, ErrorText } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { CheckChoices } from '../CheckCards.tsx'
 import { useEditing } from '../context.ts'
@@ -17,10 +17,11 @@ import { allChecks } from '../toolKinds.ts'
 import { confirmedBoxes } from '../tools/detector/boxes.ts'
 import type { Bench } from '../useBench.ts'
 import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
+import { BorderChoice } from './BorderChoice.tsx'
 import { useTemplateObjects } from './find.ts'
 import { texts } from './i18n/index.ts'
 import { ObjectRanges } from './ObjectRanges.tsx'
-import { addObjectCheck, finderOf, ignoredBorders, setIgnoredBorders } from './rules.ts'
+import { addObjectCheck, finderOf } from './rules.ts'
 import './style.css'
 
 /** The checks that can judge an object. */
@@ -91,29 +92,11 @@ export function ObjectSettings({ region }: { region: Shape }) {
   const least = [...each, 'min']
   const { objects = [], pending } = useTemplateObjects(finderOf(recipe, region), region)
   const sides = listAt(recipe, [...each, 'ignore_border']).map(String)
-  const chosen = Object.keys(ignoredBorders).find(
-    (it) => ignoredBorders[it].toSorted().join() === sides.toSorted().join(),
-  )
   return (
     <>
       <div className="pair">
         <NumberSetting label={text.max} path={[...each, 'max']} required />
-        <Field label={text.atBorder}>
-          <select
-            value={chosen ?? ''}
-            disabled={pending}
-            onChange={({ target: { value } }) =>
-              changeText((yaml) => setIgnoredBorders(yaml, each, ignoredBorders[value], objects))
-            }
-          >
-            {!chosen && <option value="">{text.otherBorders}</option>}
-            {Object.keys(ignoredBorders).map((it) => (
-              <option key={it} value={it}>
-                {text.borders[it]}
-              </option>
-            ))}
-          </select>
-        </Field>
+        <BorderChoice rule={each} good={objects} disabled={pending} />
       </div>
       {sides.length > 0 && <p className="muted">{text.ignoredHint}</p>}
       <Checkbox

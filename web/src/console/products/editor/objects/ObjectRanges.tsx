@@ -58,8 +58,7 @@ function Entry({ path, title }: { path: Path; title?: string }) {
 
 /** The ranges of a region that stands for each object. A classifier has an entry for each class that may pass. */
 export function ObjectRanges({ region }: { region: Shape }) {
-  const text = useTexts(texts)
-  const { recipe, problems } = useEditing()
+  const { recipe } = useEditing()
   const list = [...region.path, 'each', 'ranges']
   const classes = classesOf(recipe, toolOf(recipe, region))
   const demand = valueAt(recipe, [...region.path, 'demand'])
@@ -69,6 +68,14 @@ export function ObjectRanges({ region }: { region: Shape }) {
     const mayPass = demand ? sorted?.name === demand : sorted?.pass
     return !number || mayPass ? [{ path: [...list, i], title: sorted?.name }] : []
   })
+  return <RangeList {...{ list, entries }} />
+}
+
+/** The given entries of the key `ranges` at the path `list`. */
+export function RangeList(props: { list: Path; entries: { path: Path; title?: string }[] }) {
+  const { list, entries } = props
+  const text = useTexts(texts)
+  const { recipe, problems } = useEditing()
   const hasRanges = listAt(recipe, list).length > 0
   const problem = problems.find(({ field }) => field?.startsWith(fieldOf(list)))
   return (

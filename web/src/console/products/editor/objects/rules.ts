@@ -101,7 +101,13 @@ export function setIgnoredBorders(yaml: string, each: Path, sides: string[], goo
 }
 
 /** The highest limit of each key in an entry of `ranges`. Mirrors recipe.rangeKeyOf. */
-export const rangeKeys = { area_px: 1e9, length_px: 1e5, solidity: 1, grey: 255 }
+export const rangeKeys = {
+  area_px: 1e9,
+  length_px: 1e5,
+  solidity: 1,
+  silhouette_px: 1e9,
+  grey: 255,
+}
 
 export type RangeKey = keyof typeof rangeKeys
 
@@ -123,7 +129,17 @@ export function setRange(yaml: string, entry: Path, key: RangeKey, ends: (number
   return setValue(yaml, [...entry, key], range)
 }
 
-/** Takes over the sizes that teaching has measured on the objects. `taught` is the recipe that teaching has returned. */
+/** The keys below a detector's `objects` that teaching writes. */
+const taughtKeys = [
+  'background',
+  'foreign_contrast',
+  'max_dust_px',
+  'max_length_px',
+  'ranges',
+  'offered_total',
+]
+
+/** Takes over the sizes that teaching has measured on the objects, and the guards of their detectors. `taught` is the recipe that teaching has returned. */
 export function withMeasuredSizes(yaml: string, taught: string): string {
   const recipe = parseRecipe(yaml) ?? {}
   const measured = parseRecipe(taught) ?? {}
@@ -133,6 +149,12 @@ export function withMeasuredSizes(yaml: string, taught: string): string {
     for (const key of ['size_px', 'max_length_px', 'ranges']) {
       const size = valueAt(measured, ['regions', index, 'each', key])
       if (size) text = setValue(text, [...region.path, 'each', key], size)
+    }
+  }
+  for (const tool of ['', ...keysAt(recipe, ['tools'])]) {
+    for (const path of taughtKeys.map((key) => [...toolPath(tool), 'objects', key])) {
+      const value = valueAt(measured, path)
+      if (value !== undefined) text = setValue(text, path, value)
     }
   }
   return text

@@ -36,6 +36,7 @@ export const en = {
     area_px: 'Area, px²',
     length_px: 'Length, px',
     solidity: 'Solidity',
+    silhouette_px: 'Silhouette, px²',
     grey: 'Grey level',
   },
   ends: ['From', 'To'],

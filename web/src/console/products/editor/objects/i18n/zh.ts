@@ -36,6 +36,7 @@ export const zh: typeof en = {
     area_px: '面积（像素²）',
     length_px: '长度（像素）',
     solidity: '密实度',
+    silhouette_px: '轮廓面积（像素²）',
     grey: '灰度',
   },
   ends: ['下限', '上限'],

@@ -2,6 +2,7 @@
 import type { Point, Size } from '../../../../../viewer/geometry.ts'
 import type { Box, DetectorReport, PartBox, TestItem } from '../../../../../wire.gen.ts'
 import { labelOf } from '../../../../collection/images.ts'
+import { withMeasuredSizes } from '../../objects/rules.ts'
 import { keysAt, parseRecipe, toolPath } from '../../recipe.ts'
 import { removeValue, setValue, valueAt } from '../../yamlEdit.ts'
 
@@ -117,8 +118,8 @@ export const isMarked = (boxes: Labelled[], { box: a }: Labelled) =>
   })
 
 /**
- * Takes over the counts that teaching has written into `taught`, which is the recipe that it has
- * returned. The rules of classes that no box has any more are removed, because the node would refuse them.
+ * Takes over the counts, the offers and the guards that teaching has written into `taught`, which is the recipe that it
+ * has returned. The rules of classes that no box has any more are removed, because the node would refuse them.
  */
 export function withTaughtRules(
   yaml: string,
@@ -128,13 +129,17 @@ export function withTaughtRules(
 ) {
   const written = parseRecipe(taught) ?? {}
   const classes = [...toolPath(tool), 'classes']
-  const paths = Object.keys(report.newCounts)
-    .map((name) => [...classes, name])
-    .filter((path) => valueAt(written, path) !== undefined)
+  const paths = [
+    ...Object.keys(report.newCounts).map((name) => [...classes, name]),
+    ...Object.keys(report.classes).map((name) => [...classes, name, 'offered']),
+  ].filter((path) => valueAt(written, path) !== undefined)
   return keysAt(parseRecipe(yaml) ?? {}, classes)
     .filter((name) => name !== '*' && !(name in report.classes))
     .reduce(
       (text, name) => removeValue(text, [...classes, name]),
-      paths.reduce((text, path) => setValue(text, path, valueAt(written, path)), yaml),
+      paths.reduce(
+        (text, path) => setValue(text, path, valueAt(written, path)),
+        withMeasuredSizes(yaml, taught),
+      ),
     )
 }

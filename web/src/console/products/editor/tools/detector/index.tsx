@@ -1,67 +1,22 @@
 // The form of a taught detector, which finds parts, counts them, or finds known defects.
 import { useState } from 'react'
-import { doubtfulScore, foundScore } from '../../../../../viewer/detectedParts.ts'
-import { Field, Note } from '../../../../ui/layout.tsx'
+import { foundScore } from '../../../../../viewer/detectedParts.ts'
+import { Note } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
-import { Input, NumberSetting } from '../../controls.tsx'
+import { NumberSetting } from '../../controls.tsx'
 import { texts as editorTexts } from '../../i18n/index.ts'
-import { keysAt, modelOf, parseRecipe, removeShape, textAt, type Recipe } from '../../recipe.ts'
+import { keysAt, modelOf, removeShape, textAt } from '../../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../../toolKinds.ts'
-import { setValue, valueAt, type Path } from '../../yamlEdit.ts'
+import { valueAt } from '../../yamlEdit.ts'
 import { ClassRule } from '../model/index.tsx'
 import { disc, plate } from '../pictures.ts'
 import type { Use } from './boxes.ts'
+import { CountRules } from './CountRules.tsx'
+import { setCount, setTotal } from './counts.ts'
+import { GuardSettings, Unchecked } from './Guards.tsx'
 import { texts } from './i18n/index.ts'
 import { LabelDialog } from './LabelDialog.tsx'
-
-interface Range {
-  min?: number
-  max?: number
-}
-
-/** The limits of the count in the rule at a path. */
-function rangeAt(recipe: Recipe, rule: Path): Range {
-  const expected = valueAt(recipe, [...rule, 'expect']) as Range | number | undefined
-  return typeof expected === 'number' ? { min: expected, max: expected } : { ...expected }
-}
-
-/** Changes one limit of a class's count. A class without any limit is ignored. */
-function setCount(yaml: string, rule: Path, change: Range): string {
-  const recipe = parseRecipe(yaml)!
-  const { min, max } = { ...rangeAt(recipe, rule), ...change }
-  if (!min && max === undefined) return setValue(yaml, rule, { ignore: true })
-  const expect = min === max ? min : JSON.parse(JSON.stringify({ min, max }))
-  return valueAt(recipe, [...rule, 'expect']) === undefined
-    ? setValue(yaml, rule, { expect, doubtful_at: doubtfulScore })
-    : setValue(yaml, [...rule, 'expect'], expect)
-}
-
-function CountRule({ rule }: { rule: Path }) {
-  const text = useTexts(texts)
-  const editorText = useTexts(editorTexts)
-  const { recipe, changeText } = useEditing()
-  const name = String(rule.at(-1))
-  const field = (side: keyof Range, label: string) => (
-    <Field label={label}>
-      <Input
-        type="number"
-        min={0}
-        placeholder={editorText.noLimit}
-        value={String(rangeAt(recipe, rule)[side] ?? '')}
-        onText={(typed) =>
-          changeText((yaml) => setCount(yaml, rule, { [side]: typed ? +typed : undefined }), label)
-        }
-      />
-    </Field>
-  )
-  return (
-    <div className="pair">
-      {field('min', text.fewest(name))}
-      {field('max', text.most(name))}
-    </div>
-  )
-}
 
 function DetectorSettings({ tool, path, region, addCheck }: ToolFormProps) {
   const text = useTexts(texts)
@@ -97,10 +52,8 @@ function DetectorSettings({ tool, path, region, addCheck }: ToolFormProps) {
           </button>
         </>
       )}
-      {use === 'count' &&
-        classes
-          .filter((name) => name !== '*')
-          .map((name) => <CountRule key={name} rule={[...path, 'classes', name]} />)}
+      {use === 'count' && <CountRules path={path} />}
+      {use !== 'defects' && !isMissing && <Unchecked path={path} />}
       {use === 'defects' &&
         !isMissing &&
         classes.map((name) => (
@@ -135,9 +88,18 @@ function Scores({ path }: ToolFormProps) {
 export default {
   name: 'detector',
   Form: DetectorSettings,
-  Advanced: Scores,
+  Advanced: (props) => (
+    <>
+      <GuardSettings path={props.path} />
+      <Scores {...props} />
+    </>
+  ),
   setLimit: (yaml, path, { name }, side, to) =>
-    setCount(yaml, [...path, 'classes', name.replace(/^objects_/, '')], { [side]: Math.round(to) }),
+    name === 'total_objects'
+      ? setTotal(yaml, path, { [side]: Math.round(to) })
+      : setCount(yaml, [...path, 'classes', name.replace(/^objects_/, '')], {
+          [side]: Math.round(to),
+        }),
   texts,
   checks: [
     {

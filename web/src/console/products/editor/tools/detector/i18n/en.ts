@@ -47,6 +47,30 @@ export const en = {
   }),
   fewest: (name: string) => `Fewest of “${name}”`,
   most: (name: string) => `Most of “${name}”`,
+  total: { min: 'Fewest in total', max: 'Most in total' },
+  countCut: 'Count them',
+  offer: {
+    wider: (limits: string[]) =>
+      `Your images differ in their counts, or show classes that are confused, so teaching offers a wider rule: ${limits.join(', ')}. Until you decide, an image that only this rule admits goes to review.`,
+    range: (min: number, max?: number) =>
+      max === undefined ? `${min} or more` : `${min} to ${max}`,
+    ofClass: (range: string, name: string) => `${range} of “${name}”`,
+    total: (range: string) => `${range} in total`,
+    accept: 'Accept the wider rule',
+    decline: 'Keep the exact count',
+  },
+  guards: {
+    none: 'Foreign objects and broken parts are not noticed. Teach this check again to add that.',
+    unchecked: (gaps: string[]) => `This check does not look for ${gaps.join('; nor for ')}.`,
+    foreign: 'foreign objects or broken parts, because the background is not plain',
+    sizes: (names: string[]) =>
+      `a wrong size of “${names.join('”, “')}”, because the images differ too much or are too few`,
+    greys: (names: string[]) => `a wrong grey level of “${names.join('”, “')}”`,
+    checkForeign: 'Send anything between the parts to review',
+    contrast: 'Foreign from contrast',
+    dust: 'Largest dust, px²',
+    checkRanges: 'Send parts outside their ranges to review',
+  },
   doubtfulAt: (name: string) => `“${name}” is doubtful from score`,
   presentAt: (name: string) => `“${name}” counts from score`,
   canvas: (n: number) => `Image to mark, with boxes: ${n}`,
