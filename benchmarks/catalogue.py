@@ -192,7 +192,7 @@ def int8_copies(home, folder):
         (version / "model.yaml").write_text(f"# {name}\n{manifest}")  # the comment gives the copy its own digest
         recipe = (home / f"recipes/{home.name}.yaml").read_text()
         # The first copy gets the same frame twice, and no frame may be late on a busy machine.
-        recipe = re.sub(r"(?m)^  refuse_repeated:.*\n", "", recipe)
+        recipe = re.sub(r"(?m)^image:.*", "image:\n  refuse_repeated: false", recipe)
         recipe = re.sub(r"(?m)^budget:.*", "budget: 60s", recipe)
         shutil.copytree(home / f"recipes/{home.name}-template", copy / f"recipes/{name}-template")
         (copy / f"recipes/{name}.yaml").write_text(recipe.replace(home.name, name))
