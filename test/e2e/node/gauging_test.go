@@ -113,9 +113,10 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	}
 	s.setUp()
 	master := s.calibrate(2)
+	values := master.MeasuredRegions()[0].Values
 	masters := fmt.Sprintf(
 		"{size: 24, reading: %g, %v}",
-		*master.MeasuredRegions()[0].Values[3].Number,
+		*values[len(values)-1].Number, // the reading in px
 		master.Frame.Optics(),
 	)
 	s.a.WriteRecipe("disc.yaml", discRecipe(0.05, masters))
@@ -129,7 +130,7 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	}
 	var charts assayv1.ListCharacteristicsResponse
 	s.b.MustCall("GET", "/v1/characteristics?line=line-1", "", &charts)
-	if c := charts.GetCharacteristics(); len(c) != 4 || c[0].Outside != 1 {
+	if c := charts.GetCharacteristics(); len(c) != 6 || c[0].Outside != 1 {
 		t.Errorf("got the characteristics %v", c)
 	}
 	testutil.WantText(t, s.b.MustAssay("export", "values", "--format", "dfq", "--out", "-"), "K2111/1 24.05\r\n")
