@@ -63,9 +63,7 @@ func (c *Coordinator) commit(
 		Part:       f.job.Recipe.PartSpec(),
 		SerialRead: serialRead,
 	}}
-	for _, rule := range rec.Judgements[primary+1:] {
-		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: &rule, Simulated: frame.Simulated})
-	}
+	entries = append(entries, judgementEntries(frame, rec.Judgements[primary+1:])...)
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
 	if awaitsImage(info, err) {
@@ -298,6 +296,13 @@ func (c *Coordinator) recordLateJudgement(f *inFlightFrame, late <-chan struct{}
 		return
 	}
 	c.metrics.late.WithLabelValues("recorded").Inc()
+}
+
+func judgementEntries(frame *inspection.Frame, js []inspection.Judgement) (entries []inspection.Entry) {
+	for _, j := range js {
+		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: &j, Simulated: frame.Simulated})
+	}
+	return entries
 }
 
 func announcementEntries(key inspection.FrameKey, as []inspection.Announcement, simulated bool) []inspection.Entry {
