@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -144,9 +145,11 @@ func (h *runHistory) unresolvedReads(d Dialect, policy trace.FindingPolicy) read
 	if policy.SerialsPerProduct {
 		limit = maxUnresolvedPerProduct
 	}
+	// The limit is part of the text, because SQLite compiles a statement again whenever a bound limit is set.
+	tail := " LIMIT " + strconv.Itoa(limit+1)
 	var reads readBatch
 	for _, from := range [...]string{unresolvedRuns(d) + " ORDER BY p.n DESC", runsUnderOtherSerials(d, "$1")} {
-		reads = append(reads, selectRuns(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*runRow) {
+		reads = append(reads, selectRuns(from+tail, h.serial).then(func(runs []*runRow) {
 			if len(runs) > limit {
 				h.overflow = &runs[limit].Run
 			}

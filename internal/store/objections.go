@@ -2,39 +2,31 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strconv"
 
-	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // These are the results of objectionsQuery. Each says how much the interlock has to read about a part.
 const (
 	noObjection    = iota
-	mayHaveFinding // another run of the serial is not PASS, or another part's run showed this serial
+	mayHaveFinding // another run of the serial has an open finding, or another part's run showed this serial
 	mayBeSuspect   // one of the part's stations has a suspect range, so both findings and suspicion must be read
 )
 
 // objectionsQuery returns a query whose greatest value says what may stop the part of `run`, apart from its own frames.
 //
-// The interlock runs this query for every part, so it searches the table of parts only once, and reads no whole run.
-// That suffices, because an open finding keeps the current run at its own station from being PASS.
-func objectionsQuery(d Dialect, run *runRow, policy trace.FindingPolicy) Query[int] {
+// The interlock runs this query for every part. For a good part, SQLite answers it from three indexes, and reads no row
+// of the parts table.
+func objectionsQuery(d Dialect, run *runRow) Query[int] {
 	doubts := mayDoubt("p.line", "p.station", d.JSONInteger("p.run_order", "start"),
 		d.JSONInteger("p.run_order", "latest"))
-	text := fmt.Sprintf(`SELECT coalesce(max(CASE WHEN (SELECT count(*) FROM suspect_ranges r WHERE %s) > 0 THEN %d
-		WHEN p.n <> $2 AND p.verdict <> 'PASS' THEN %d END), %d) FROM %s
-		UNION ALL SELECT %[3]d FROM other_serials WHERE serial = $1`,
-		doubts, mayBeSuspect, mayHaveFinding, noObjection, currentRuns(d, "$1"))
-	if policy.SerialsPerProduct { // The current run at the finding's station may show another product.
-		text += fmt.Sprintf(
-			" UNION ALL SELECT %d FROM %s AND %s",
-			mayHaveFinding,
-			unresolvedRuns(d),
-			rowByRow("p.n <> $2"),
-		)
-	}
+	finding := " UNION ALL SELECT " + strconv.Itoa(mayHaveFinding) + " FROM "
+	text := "SELECT coalesce(max((SELECT " + strconv.Itoa(mayBeSuspect) + " FROM suspect_ranges r WHERE " + doubts +
+		" LIMIT 1)), " + strconv.Itoa(noObjection) + ") FROM " + currentRuns(d, "$1") +
+		finding + unresolvedRuns(d) + " AND " + rowByRow("p.n <> $2") +
+		finding + "other_serials WHERE serial = $1"
 	return SelectValues[int](text, run.Serial, run.n)
 }
 
@@ -56,7 +48,7 @@ func (s *Store) readObjections(
 	}
 	policy := s.w.rules.Load().Findings
 	var found []int
-	return readBatch{objectionsQuery(q.Dialect(), run, policy).allInto(&found)}, func(ctx context.Context) (err error) {
+	return readBatch{objectionsQuery(q.Dialect(), run).allInto(&found)}, func(ctx context.Context) (err error) {
 		*suspect = interlock.Clear()
 		objection := slices.Max(found)
 		if objection == noObjection {

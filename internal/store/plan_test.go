@@ -134,7 +134,7 @@ func TestListsScanAnIndex(t *testing.T) {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
 	}
-	others := objectionsQuery(s.dialect(), &runRow{}, trace.FindingPolicy{SerialsPerProduct: true})
+	others := objectionsQuery(s.dialect(), &runRow{})
 	plan := explain(t, s, others.Statement)
 	for _, search := range []string{
 		"parts_current (serial=? AND superseded_by=?)",
