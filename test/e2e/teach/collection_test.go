@@ -133,7 +133,7 @@ func TestCollectionIsTestedTaughtAgainAndReleased(t *testing.T) {
 
 	l.wantReleases("r3@2 r2@1 r1@1")
 	l.MustAssay("recipes", "restore", "cover", "--to", "2", "--reason", "back")
-	l.MustAssay("recipes", "release", "cover@2", "--reason", "again")
+	l.MustAssay("recipes", "release", "cover@2", "--accept", "thresholds", "--reason", "again")
 	l.MustAssay("recipes", "restore", "cover", "--to", "1", "--reason", "further back")
 	l.wantReleases("r5@1 r4@2 r4@1 r3@2 r2@1 r1@1")
 	// Release 3 passes stamped covers, so the gate blocks the way back once such a cover is known to be bad.
