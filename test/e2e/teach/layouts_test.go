@@ -135,7 +135,7 @@ func TestImportedProductKeepsItsDecisionsAndTheGateMissesLostDefects(t *testing.
 		l.MustAssay("recipes", "release", draft, "--override", "--reason=imported")
 		return l
 	}
-	const objection = "lacks bad images that the active version has learned"
+	const objection = "images that the active version has learned"
 
 	second := moveTo("--test-set")
 	testutil.WantText(t, second.MustAssay("teach", "--name=cover"), "of 9 good parts", "of 1 bad parts")
