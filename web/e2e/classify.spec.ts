@@ -206,6 +206,12 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await review.button('Done').click()
     await page.getByRole('combobox', { name: 'Must be here' }).selectOption('Green')
     await saveAndRelease(page, 'only green caps today')
+    // The red and blue caps keep their label good, so the gate counts them as false calls.
+    await review.button('Accept the objections…').click(long)
+    await review.dialog.getByLabel('Reason').fill('only green caps today')
+    await review.dialog.getByLabel('I accept this').check()
+    await review.dialog.getByRole('button', { name: 'Accept and release' }).click()
+    await expect(review.dialog).toBeHidden(long)
     expect(await classified(node, 'valve')).toEqual([24, 10])
     cpSync(green[0], node.path('next.png'))
     expect(await plc.inspect('valve', node.path('next.png'))).toEqual({ verdict: 'PASS', value: 4 })
