@@ -48,7 +48,7 @@ With --classes, give a folder that has 2 to 20 subfolders, each with about ten i
 If the classifier has several regions, put an image into CLASS/REGION/, or into CLASS/all/ if every
 region shows that class.
 
-With --detect, give a folder with a COCO file or YOLO's labels/, in which every part has a box. Two
+With --detect, give the export of a labelling tool, in which every part has a box. Two
 to ten images suffice. The new product counts the parts of each class. With --detect --classes, it
 finds the parts, and a classifier gives each its class. See docs/how-to/detect.md.
 

@@ -134,13 +134,17 @@ func readParts(paths []string) (layout.Set, error) {
 	if len(paths) == 0 {
 		return layout.Set{}, nil
 	}
-	set, err := layout.Read(layout.Disk{}, paths...)
+	disk, err := upload.Open(paths)
+	if err != nil {
+		return layout.Set{}, err
+	}
+	set, err := layout.Read(disk, paths...)
 	if err != nil {
 		return set, upload.AsUsage(err)
 	}
 	if n := len(set.Classes()); n == 0 {
-		return set, fmt.Errorf("%w: no image has a box, so nothing was added: give a folder with a COCO file or "+
-			"YOLO's labels/, or mark the parts on the product's page", usage.Err)
+		return set, fmt.Errorf("%w: no image has a box, so nothing was added: give the export of a labelling "+
+			"tool, or mark the parts on the product's page", usage.Err)
 	} else if n > inspection.MaxDetectorClasses {
 		return set, fmt.Errorf("%w: the boxes have %d classes, so nothing was added: join classes until there are "+
 			"at most %d", usage.Err, n, inspection.MaxDetectorClasses)

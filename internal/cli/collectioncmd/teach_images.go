@@ -155,7 +155,11 @@ func (t *teaching) labelDefects(ctx context.Context, uploaded []upload.File) err
 
 // classFolders returns the images of each class, and gets the recipe of a new classifier.
 func (t *teaching) classFolders(ctx context.Context, paths []string) (layout.Set, error) {
-	s, names, err := layout.Classes(layout.Disk{}, paths)
+	disk, err := upload.Open(paths)
+	if err != nil {
+		return layout.Set{}, err
+	}
+	s, names, err := layout.Classes(disk, paths)
 	if err != nil {
 		return s, upload.AsUsage(err)
 	}

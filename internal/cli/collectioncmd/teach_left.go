@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
@@ -111,7 +112,9 @@ func (t *teaching) findLeft(ctx context.Context, paths []string, uploaded []uplo
 			return false
 		}
 		_, err := os.Stat(path)
-		return errors.Is(err, fs.ErrNotExist) || itemAt[path] != "" // Another image may have taken the file's name.
+		isGone := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) // The latter lay in a ZIP file.
+		return isGone ||
+			itemAt[path] != "" // Another image may have taken the file's name.
 	}
 	for req := (&assayv1.GetTestSetRequest{Name: t.req.GetRecipe(), PageSize: 1000}); ; {
 		page, err := assayv1.NewTestSetServiceClient(t.conn).GetTestSet(ctx, req)

@@ -23,6 +23,9 @@ func TestRouteReadsPathQueryAndBody(t *testing.T) {
 		want              string // want is the expected request as JSON, or a substring of the expected error.
 	}{
 		{job, "/v1/job?line=L%2F1&station=s", `{"lot": "7"}`, `{"line": "L/1", "station": "s", "lot": "7"}`},
+		{job, "/v1/job", "\ufeff" + `{"lot": "7"}`, `{"lot": "7"}`},
+		{job, "/v1/job", "\xff\xfe{\x00}\x00", `{}`},
+		{job, "/v1/job", "{\"lot\": \"Geh\xe4use\"}", "save it as UTF-8"},
 		{job, "/v1/job?line=L1", `{"line": "L1"}`, `{"line": "L1"}`},
 		{job, "/v1/job?line=L1", `{"line": "L2"}`, "the URL has another line"},
 		{job, "/v1/job?lot=7", `{}`, `unknown parameter "lot": use line, station`},
