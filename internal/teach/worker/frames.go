@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
@@ -28,20 +29,22 @@ func (t *TrainTask) measureFrames(
 	}
 	defer w.Close()
 	isSurface := t.Classes == nil && t.Detector == ""
-	isDue := map[inspection.ResultID]bool{}
+	// An uploaded file has no result, so only the keys of its part tell it from the others.
+	keyOf := func(origin models.TrainingImage) string { return fmt.Sprint(origin.Result, origin.Part) }
+	isLearned := map[string]bool{}
 	for _, origin := range version.Training.Images {
-		isDue[origin.Result] = isDue[origin.Result] ||
-			!isSurface || !origin.Defective()
+		isLearned[keyOf(origin)] = isLearned[keyOf(origin)] || !isSurface || !origin.Defective()
 	}
+	isMeasured := map[string]bool{}
 	scale := t.For.Image.SharpnessScale
 	if scale == 0 && t.For.Image.LimitsSharpness() {
 		scale = 1
 	}
 	for _, e := range t.New {
-		if !isDue[e.Origin.Result] {
+		if !isLearned[keyOf(e.Origin)] || isMeasured[string(e.ID)] {
 			continue
 		}
-		isDue[e.Origin.Result] = false
+		isMeasured[string(e.ID)] = true
 		im, err := images(ctx, string(e.ID))
 		if err != nil {
 			return nil, err
