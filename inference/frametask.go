@@ -152,7 +152,7 @@ func (s *frameTask) decode(t *workerState) error {
 	if frame.Padded() {
 		s.engine.metrics.padded.Inc()
 	}
-	if s.facts, err = t.imaging.MeasureAt(s.image, frame, s.in.recipe.Image.SharpnessScale); err != nil {
+	if s.facts, err = t.imaging.MeasureFor(s.image, frame, s.in.recipe.Image); err != nil {
 		return err
 	}
 	if s.locator != nil {

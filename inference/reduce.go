@@ -41,6 +41,9 @@ func newReduction(in *instance, f *inspection.Frame) (r reduction, err error) {
 		if why := in.recipe.Image.CheckScale(r.from.Facts); why != nil {
 			return r, reduced.Lacks(why.Error())
 		}
+		if in.recipe.Image.Profile != nil && r.from.Profile == (inspection.GreyProfile{}) {
+			return r, reduced.Lacks("its grey profile was not measured")
+		}
 	case in.recipe.Keep.Reduced && !f.Simulated:
 		r = beginReduction(in, f)
 	}
@@ -81,6 +84,7 @@ func (r *reduction) encode(facts inspection.ImageFacts) []byte {
 		return nil
 	}
 	r.copy.Facts = facts
+	r.copy.Profile = facts.Profile
 	file, err := r.copy.Encode()
 	if err != nil || len(file) >= r.room { // the original frame is stored instead
 		return nil

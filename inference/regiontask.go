@@ -43,7 +43,7 @@ func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
 	if f.pixels.Padded() {
 		f.engine.metrics.padded.Inc()
 	}
-	if f.facts, err = w.MeasureAt(f.image, f.pixels, f.in.recipe.Image.SharpnessScale); err != nil {
+	if f.facts, err = w.MeasureFor(f.image, f.pixels, f.in.recipe.Image); err != nil {
 		return err
 	}
 	decoded := time.Now()

@@ -208,6 +208,9 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated error) {
 		return
 	}
 	c.checkBlur(*f)
+	if err := l.Profile.Check(*f); err != nil {
+		c.refuse(ReasonImageLimits, "%v", err)
+	}
 	if l.MaxSharpness != nil && !(f.Sharpness <= *l.MaxSharpness) {
 		c.refuseFor(ReasonImageLimits,
 			beyondLimit(CauseNoisy, "sharpness %.2f is above max_sharpness %g", f.Sharpness, *l.MaxSharpness))

@@ -235,6 +235,8 @@ type ImageFacts struct {
 	Sharpness float64 `json:"sharpness"`
 	// SharpnessScale is the factor by which the image was shrunk before it was measured. It is 0 if that is not known.
 	SharpnessScale int `json:"sharpness_scale,omitempty"`
+	// Profile is measured only for a recipe that limits it, and is not a part of the result.
+	Profile GreyProfile `json:"-"`
 
 	Aligned  bool    `json:"aligned,omitempty"`
 	ShiftX   float64 `json:"shift_x,omitempty"`

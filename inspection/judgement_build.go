@@ -19,9 +19,10 @@ func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at
 	}
 	j.Codes = r.Codes
 	j.Facts = facts
-	if r.Misshapen && facts != nil {
+	if facts != nil && (r.Misshapen || facts.Profile != GreyProfile{}) {
 		j.Facts = new(*facts)
-		j.Facts.Misshapen = true
+		j.Facts.Misshapen = facts.Misshapen || r.Misshapen
+		j.Facts.Profile = GreyProfile{}
 	}
 	j.Timings = t
 	return j

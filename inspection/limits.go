@@ -19,6 +19,8 @@ type ImageNeeds struct {
 	IsLoose bool
 	// RefusesNoise is true for a taught detector, which finds nothing in an image of noise.
 	RefusesNoise bool
+	// TellsNoProduct is true if the checks call only the defects that they know, so that another product would pass them.
+	TellsNoProduct bool
 }
 
 // ImageNeeds returns what the recipe's checks need from its image limits.
@@ -38,6 +40,7 @@ func (r *Recipe) ImageNeeds() ImageNeeds {
 		s.RefusesNoise = s.RefusesNoise || t.Detector == DetectorCount || t.Detector == DetectorDefects
 	}
 	s.NeedsPart = s.NeedsPart && !s.IsLoose
+	s.TellsNoProduct = !slices.ContainsFunc(tools, func(t Tool) bool { return t.Detector != DetectorDefects })
 	return s
 }
 
@@ -55,6 +58,9 @@ func LimitsFor(good []ImageFacts, needs ImageNeeds) (limits ImageLimits) {
 	}
 	limits.Size = map[string]Size{"*": size}
 	limits.SharpnessScale = good[0].SharpnessScale
+	if needs.TellsNoProduct {
+		limits.Profile = profileLimitFor(good)
+	}
 	limits.MinMean = roundLimitDown(needs.minMean(good))
 	limits.MaxMean = new(math.Ceil(needs.maxMean(good)))
 
@@ -184,7 +190,7 @@ func (l ImageLimits) YAML() string {
 	for _, n := range l.Numbers() {
 		line("  "+n.String(), n.comment)
 	}
-	return text.String()
+	return text.String() + l.Profile.yaml()
 }
 
 // Violation checks an image's mean brightness, contrast and sharpness against l. It returns a description of what is

@@ -244,6 +244,8 @@ type ImageLimits struct {
 	// SharpnessScale is the factor by which an image of any format is shrunk before it is measured. If it is 0, the
 	// image is measured as it was decoded for the model, which may be at a reduced size for a JPEG.
 	SharpnessScale int
+	// Profile refuses an image of another product.
+	Profile *ProfileLimit
 	// By default, an image that is identical to the camera's previous one passes no further part. RefuseRepeated is
 	// true if the recipe states refuse_repeated: true, which also refuses a deliberate repeat and one for the same part.
 	RefuseRepeated bool

@@ -76,7 +76,7 @@ var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
 	anyQuality := l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil &&
-		l.MaxSharpness == nil
+		l.MaxSharpness == nil && l.Profile == nil
 	if l.Size == nil && anyQuality && !l.RefuseRepeated && !l.AllowRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
 	}

@@ -65,7 +65,8 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 		return
 	}
 	// Skip these fields, because they are never sent over the network.
-	if strings.HasSuffix(path, ".Reduced") || strings.HasSuffix(path, ".Saved") {
+	if strings.HasSuffix(path, ".Reduced") || strings.HasSuffix(path, ".Saved") ||
+		v.Type() == reflect.TypeFor[inspection.GreyProfile]() {
 		return
 	}
 	// Skip the field Place, which has no protobuf field of its own. Its value is sent as a defect's bounding box.

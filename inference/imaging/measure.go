@@ -48,8 +48,24 @@ func (w *Worker) Measure(p *Image) (inspection.ImageFacts, error) {
 // The result hardly depends on the frame's format, because a JPEG decoder shrinks an image as the Area filter does: it
 // averages blocks of pixels.
 func (w *Worker) MeasureAt(im inspection.Image, p *Image, scale int) (inspection.ImageFacts, error) {
+	return w.measureAt(im, p, scale, false)
+}
+
+// MeasureFor is like MeasureAt, and measures all that the limits need, at their scale.
+func (w *Worker) MeasureFor(im inspection.Image, p *Image, l inspection.ImageLimits) (inspection.ImageFacts, error) {
+	return w.measureAt(im, p, l.SharpnessScale, l.Profile != nil)
+}
+
+func (w *Worker) measureAt(im inspection.Image, p *Image, scale int, withProfile bool) (inspection.ImageFacts, error) {
+	measure := func(p *Image) (inspection.ImageFacts, error) {
+		facts, err := w.Measure(p)
+		if err == nil && withProfile {
+			facts.Profile = w.greyProfile(p)
+		}
+		return facts, err
+	}
 	if scale == 0 || p.isInput || len(p.buf) == 0 {
-		return w.Measure(p)
+		return measure(p)
 	}
 	width, height := max(p.frameW/scale, 1), max(p.frameH/scale, 1)
 	if p.w < width || p.h < height { // The model needed fewer pixels than the measurement does.
@@ -68,7 +84,7 @@ func (w *Worker) MeasureAt(im inspection.Image, p *Image, scale int) (inspection
 		w.shrunk.frameH = p.frameH
 		p = &w.shrunk
 	}
-	facts, err := w.Measure(p)
+	facts, err := measure(p)
 	facts.SharpnessScale = scale
 	return facts, err
 }

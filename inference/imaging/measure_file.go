@@ -2,7 +2,7 @@ package imaging
 
 import "github.com/assay-vision/assay/inspection"
 
-// MeasureFile decodes an image, and measures it as MeasureAt does. The scale 0 stands for the one that a new limit of
+// MeasureFile decodes an image, and measures all that a limit can need. The scale 0 stands for the one that a new limit of
 // sharpness gets at the image's size.
 func (w *Worker) MeasureFile(im inspection.Image, scale int) (inspection.ImageFacts, error) {
 	pixels := NewImage()
@@ -17,5 +17,5 @@ func (w *Worker) MeasureFile(im inspection.Image, scale int) (inspection.ImageFa
 		}
 		scale = inspection.SharpnessScaleFor(inspection.Size{Width: h.Width, Height: h.Height})
 	}
-	return w.MeasureAt(im, pixels, scale)
+	return w.MeasureFor(im, pixels, inspection.ImageLimits{SharpnessScale: scale, Profile: &inspection.ProfileLimit{}})
 }

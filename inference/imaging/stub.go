@@ -59,6 +59,11 @@ func (w *Worker) MeasureAt(inspection.Image, *Image, int) (inspection.ImageFacts
 	return inspection.ImageFacts{}, errMissing
 }
 
+// MeasureFor is a stub for builds without OpenCV. It always returns an error.
+func (w *Worker) MeasureFor(inspection.Image, *Image, inspection.ImageLimits) (inspection.ImageFacts, error) {
+	return inspection.ImageFacts{}, errMissing
+}
+
 // NewTemplate is a stub for builds without OpenCV. It always returns an error.
 func (w *Worker) NewTemplate(inspection.Template, Spec, bool) (*Template, error) {
 	return nil, errMissing

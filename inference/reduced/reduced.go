@@ -20,6 +20,8 @@ import (
 // Frame is a compact copy of a camera frame, which contains only the pixels that were inspected.
 type Frame struct {
 	Facts inspection.ImageFacts `json:"facts"`
+	// Profile stores Facts.Profile, which the encoding of Facts leaves out.
+	Profile inspection.GreyProfile `json:"grey_profile,omitzero"`
 	// Alignment is a digest of the template and settings that were used to locate the part. AlignmentOf computes it.
 	Alignment string `json:"alignment,omitempty"`
 	// Channels is the number of channels that the frame was decoded to, 1 or 3. LostColour is true if a colour frame
@@ -104,6 +106,7 @@ func Parse(file []byte) (*Frame, error) {
 	if json.Unmarshal(header, f) != nil || !isValid(f.Facts.Width, f.Facts.Height, f.Channels) {
 		return nil, damaged
 	}
+	f.Facts.Profile = f.Profile
 	for i, p := range f.Patches {
 		size := p.Width * p.Height * p.Channels
 		isWindow := p.Area.In(f.Bounds()) && p.Area.Size() == image.Pt(p.Width, p.Height) && p.Channels == f.Channels

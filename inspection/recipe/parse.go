@@ -177,6 +177,7 @@ func (d *recipeParser) image() {
 		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean",
 			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
+	l.Profile = d.profileLimit(o)
 	l.RefuseRepeated = o.flag("refuse_repeated")
 	l.AllowRepeated = o.has("refuse_repeated") && !l.RefuseRepeated
 	if o.has("proposed") {

@@ -238,6 +238,13 @@ type imageKeys struct {
 	// each scale, so set the limits again if you change it. Values: 1 to 8. Default: the scale at which the image is
 	// decoded, which is 1 except for a large JPEG and a model with `decode: scaled`.
 	SharpnessScale int `yaml:"sharpness_scale"`
+	// The histogram of the product's images, which the node writes for a model that would pass another product. The
+	// pixels are sorted from dark to bright into 16 equal groups, and each number is a group's mean grey level. Values:
+	// 16 numbers, in per cent of the image's mean. Required with `max_profile_change`.
+	GreyProfile []float64 `yaml:"grey_profile"`
+	// How far an image's numbers may differ from `grey_profile` on average. Raise it if good images are refused, for
+	// example those of a further view. 200 switches the check off. Values: 0 to 200. Default: 10.
+	MaxProfileChange float64 `yaml:"max_profile_change"`
 	// Whether an image that is identical to the camera's previous one is refused as
 	// [frozen](../how-to/cameras.md#a-frozen-camera). The comparison ignores metadata. With `true`, it never passes.
 	// Write `false` for a benchmark or a camera without noise. Default: refused, unless the sender states the same

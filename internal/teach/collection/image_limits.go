@@ -40,10 +40,37 @@ func fitImageLimits(made *teach.Taught, r *inspection.Recipe, tool string, isFir
 			widenLimit(made, limit)
 		}
 	}
+	fitProfileLimit(made, r, fitted.Profile, mayReplace)
 	if slices.Reverse(added); len(added) > 0 {
 		made.Notes = append(made.Notes, "The recipe has got these image limits from the taught images: "+
 			strings.Join(added, ", "))
 	}
+}
+
+// fitProfileLimit writes the limit against other products, if the recipe needs one. Unless mayReplace is true, it only
+// widens a limit that would refuse one of the learned frames.
+func fitProfileLimit(made *teach.Taught, r *inspection.Recipe, fitted *inspection.ProfileLimit, mayReplace bool) {
+	stated := r.Image.Profile
+	isRefused := func(f inspection.ImageFacts) bool { return stated.Check(f) != nil }
+	switch {
+	case fitted == nil, stated != nil && stated.MaxChange == inspection.MaxProfileChange:
+		return
+	case mayReplace:
+	case slices.ContainsFunc(made.Frames, isRefused):
+		fitted.MaxChange = max(fitted.MaxChange, stated.MaxChange)
+		const format = "The limit image.max_profile_change is now %g, around a new grey_profile, because it refused " +
+			"an image that the detector has learned"
+		made.Notes = append(made.Notes, fmt.Sprintf(format, fitted.MaxChange))
+	default:
+		return
+	}
+	text, err := recipe.SetProfileLimit(made.Recipe.YAML, fitted)
+	if err != nil {
+		made.Notes = append(made.Notes, "The recipe's section image cannot be edited, so it has no grey_profile "+
+			"for the taught images")
+		return
+	}
+	made.Recipe.YAML = text
 }
 
 // proposeLimit writes a limit that is marked as proposed, and reports whether that was possible.

@@ -42,7 +42,7 @@ var Cards = []Card{
 		Name:     "defects",
 		Taught:   true,
 		detector: inspection.DetectorDefects,
-		needs:    inspection.ImageNeeds{NeedsPart: true, RefusesNoise: true},
+		needs:    inspection.ImageNeeds{NeedsPart: true, RefusesNoise: true, TellsNoProduct: true},
 		rules:    fixed(thresholdRule(inspection.DoubtfulScore, inspection.FoundScore)),
 	},
 	{Name: Model, needs: inspection.ImageNeeds{NeedsPart: true}, rules: importedRules},

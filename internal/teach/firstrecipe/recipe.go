@@ -231,7 +231,10 @@ func (req Request) referenceSection(card Card) string {
 // imageSection returns the image's size and limits. If teaching has not measured the images, the limits are marked as
 // proposed, so that teaching and further good images may replace them.
 func (req Request) imageSection(card Card) string {
-	limits := inspection.LimitsFor(req.Good, card.needs)
+	needs := card.needs
+	// An imported model knows its product only through templates, each of which may show another board.
+	needs.TellsNoProduct = needs.TellsNoProduct || card.Name == Model && !req.HasTemplate
+	limits := inspection.LimitsFor(req.Good, needs)
 	size := usualSize(req.Sizes)
 	// The pixels of a region would be wrong in an image of another size.
 	if !req.needsRegion(card) && slices.ContainsFunc(req.Sizes, func(s inspection.Size) bool { return s != size }) {

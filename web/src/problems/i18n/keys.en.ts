@@ -78,6 +78,8 @@ export const keys = byValue({
   min_sharpness_from_contrast: 'contrast from which the lowest sharpness holds',
   max_sharpness: 'highest sharpness',
   sharpness_scale: 'scale of the sharpness',
+  grey_profile: 'profile of the grey levels',
+  max_profile_change: 'largest change of the profile',
   refuse_repeated: 'refuse a repeated image',
   tiling: 'tiles',
   overlap: 'overlap',

@@ -80,6 +80,8 @@ export const keys: typeof en = {
   min_sharpness_from_contrast: '最低清晰度完全适用的对比度',
   max_sharpness: '最高清晰度',
   sharpness_scale: '清晰度的测量尺度',
+  grey_profile: '灰度分布',
+  max_profile_change: '灰度分布的最大变化',
   refuse_repeated: '拒绝重复图像',
   tiling: '分块',
   overlap: '重叠',
