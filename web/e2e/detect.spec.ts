@@ -90,7 +90,7 @@ test('real bottles are counted within 25 clicks of an empty node', async ({
     await button('Done').click()
     await expect(field(page, 'Fewest of “bottle”')).toHaveValue('3')
     await expectVerdict(page, 'PASS')
-    await expect(panel(page)).toContainText('does not look for foreign objects')
+    await expect(panel(page)).toContainText('no check of foreign or broken parts')
   })
 
   await test.step('the range of the two images is only offered', async () => {

@@ -1,5 +1,5 @@
 // What a taught detector of parts checks besides their number: their ranges, and the space between them.
-import { Checkbox, Note } from '../../../../ui/layout.tsx'
+import { Checkbox } from '../../../../ui/layout.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { useEditing } from '../../context.ts'
 import { NumberSetting } from '../../controls.tsx'
@@ -19,7 +19,7 @@ export function Unchecked({ path }: { path: Path }) {
   const text = useTexts(texts).guards
   const { recipe } = useEditing()
   const objects = [...path, 'objects']
-  if (!valueAt(recipe, [...objects, 'background'])) return <Note tone="warning">{text.none}</Note>
+  if (!valueAt(recipe, [...objects, 'background'])) return <p className="muted">{text.none}</p>
   const ranges = listAt(recipe, [...objects, 'ranges'])
   const rangesOf = (name?: string) => ranges.find((it) => valueAt(it, ['class']) === name)
   const lacking = (key: string) =>
@@ -32,7 +32,7 @@ export function Unchecked({ path }: { path: Path }) {
     ...(sizes.length > 0 ? [text.sizes(sizes)] : []),
     ...(greys.length > 0 ? [text.greys(greys)] : []),
   ]
-  return gaps.length > 0 && <Note tone="warning">{text.unchecked(gaps)}</Note>
+  return gaps.length > 0 && <p className="muted">{text.unchecked(gaps)}</p>
 }
 
 /** A box that is ticked unless the key at a path switches its guard off. */

@@ -59,7 +59,7 @@ function DetectorSettings({ tool, path, region, addCheck }: ToolFormProps) {
         classes.map((name) => (
           <ClassRule key={name} path={[...path, 'classes', name]} labels={classes} />
         ))}
-      {!isMissing && <p className="muted">{text.limits[use]}</p>}
+      {!isMissing && use !== 'count' && <p className="muted">{text.limits[use]}</p>}
       {isOpen && <LabelDialog {...{ tool, use }} onClose={() => setOpen(false)} />}
     </>
   )
@@ -70,19 +70,25 @@ function Scores({ path }: ToolFormProps) {
   const text = useTexts(texts)
   const { recipe } = useEditing()
   const at = (name: string, key: string) => [...path, 'classes', name, key]
-  return keysAt(recipe, [...path, 'classes'])
-    .filter((name) => valueAt(recipe, at(name, 'expect')) !== undefined)
-    .map((name) => (
-      <div key={name} className="pair">
-        <NumberSetting label={text.doubtfulAt(name)} path={at(name, 'doubtful_at')} step={0.05} />
-        <NumberSetting
-          label={text.presentAt(name)}
-          path={at(name, 'present_at')}
-          step={0.05}
-          placeholder={String(foundScore)}
-        />
-      </div>
-    ))
+  const counted = keysAt(recipe, [...path, 'classes']).filter(
+    (name) => valueAt(recipe, at(name, 'expect')) !== undefined,
+  )
+  return (
+    <>
+      {counted.length > 0 && <p className="muted">{text.limits.count}</p>}
+      {counted.map((name) => (
+        <div key={name} className="pair">
+          <NumberSetting label={text.doubtfulAt(name)} path={at(name, 'doubtful_at')} step={0.05} />
+          <NumberSetting
+            label={text.presentAt(name)}
+            path={at(name, 'present_at')}
+            step={0.05}
+            placeholder={String(foundScore)}
+          />
+        </div>
+      ))}
+    </>
+  )
 }
 
 export default {

@@ -51,7 +51,7 @@ export const en = {
   countCut: 'Count them',
   offer: {
     wider: (limits: string[]) =>
-      `Your images differ in their counts, or show classes that are confused, so teaching offers a wider rule: ${limits.join(', ')}. Until you decide, an image that only this rule admits goes to review.`,
+      `Your images suggest a wider rule: ${limits.join(', ')}. Until you decide, an image that only this rule admits goes to review.`,
     range: (min: number, max?: number) =>
       max === undefined ? `${min} or more` : `${min} to ${max}`,
     ofClass: (range: string, name: string) => `${range} of “${name}”`,
@@ -61,11 +61,10 @@ export const en = {
   },
   guards: {
     none: 'Foreign objects and broken parts are not noticed. Teach this check again to add that.',
-    unchecked: (gaps: string[]) => `This check does not look for ${gaps.join('; nor for ')}.`,
-    foreign: 'foreign objects or broken parts, because the background is not plain',
-    sizes: (names: string[]) =>
-      `a wrong size of “${names.join('”, “')}”, because the images differ too much or are too few`,
-    greys: (names: string[]) => `a wrong grey level of “${names.join('”, “')}”`,
+    unchecked: (gaps: string[]) => `Your images allow no check of ${gaps.join('; ')}.`,
+    foreign: 'foreign or broken parts, which needs a plain background',
+    sizes: (names: string[]) => `the size of “${names.join('”, “')}”`,
+    greys: (names: string[]) => `the grey level of “${names.join('”, “')}”`,
     checkForeign: 'Send anything between the parts to review',
     contrast: 'Foreign from contrast',
     dust: 'Largest dust, px²',

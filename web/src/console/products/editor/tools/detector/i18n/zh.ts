@@ -49,7 +49,7 @@ export const zh: typeof en = {
   countCut: '计入数量',
   offer: {
     wider: (limits) =>
-      `各图像的数量不一致，或有容易混淆的类别，因此示教建议更宽的规则：${limits.join('，')}。在您决定之前，只符合此规则的图像会交人工复判。`,
+      `根据您的图像，建议更宽的规则：${limits.join('，')}。在您决定之前，只符合此规则的图像会交人工复判。`,
     range: (min, max) => (max === undefined ? `至少 ${min}` : `${min} 至 ${max}`),
     ofClass: (range, name) => `“${name}”${range} 个`,
     total: (range) => `总数 ${range} 个`,
@@ -58,9 +58,9 @@ export const zh: typeof en = {
   },
   guards: {
     none: '不会发现异物和破损的工件。重新示教此检查即可加上。',
-    unchecked: (gaps) => `此检查不检查：${gaps.join('；')}。`,
-    foreign: '异物和破损的工件，因为背景不是纯色',
-    sizes: (names) => `“${names.join('”、“')}”的尺寸，因为图像差别太大或数量太少`,
+    unchecked: (gaps) => `根据您的图像无法检查：${gaps.join('；')}。`,
+    foreign: '异物和破损的工件（需要纯色背景）',
+    sizes: (names) => `“${names.join('”、“')}”的尺寸`,
     greys: (names) => `“${names.join('”、“')}”的灰度`,
     checkForeign: '工件之间的任何物体都交人工复判',
     contrast: '异物的最低对比度',
