@@ -16,7 +16,7 @@ regions:
 tools:
   outer:
     gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2,
-            caliper: {pick: strongest}, grey_outside: [0, 255]}
+            caliper: {pick: strongest}, grey_outside: [0, 255], two_point_px: none}
 budget: 1m
 `
 

@@ -18,7 +18,7 @@ regions: [{name: rim, tool: outer, box: [60, 20, 260, 220]}]
 tools:
   outer:
     gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2,
-            caliper: {pick: strongest}, grey_outside: [0, 255]}
+            caliper: {pick: strongest}, grey_outside: [0, 255], two_point_px: none}
 budget: 40s
 `
 

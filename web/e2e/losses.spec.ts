@@ -20,7 +20,7 @@ regions:
 tools:
   outer:
     gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2,
-            caliper: {pick: strongest}, grey_outside: [0, 255]}
+            caliper: {pick: strongest}, grey_outside: [0, 255], two_point_px: none}
   surface: {model: disc-surface, classes: {anomaly: {review_at: 0.99}}}
 `
 

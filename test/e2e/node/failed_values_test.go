@@ -25,7 +25,7 @@ regions: [{name: rim, tool: across, box: [0, 0, 160, 160]}, {name: whole, tool: 
 tools:
   light: {brightness: {min: 10}} # Unlike a gauge, this tool records its value in a refused image too.
   across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.3,
-                   caliper: {pick: strongest}, grey_outside: [0, 255]}}
+                   caliper: {pick: strongest}, grey_outside: [0, 255], two_point_px: none}}
 `, testutil.LongBudget, tolerance)
 }
 

@@ -67,7 +67,7 @@ func resampled(file []byte, side, border int) []byte {
 	return encodeJPEG(result)
 }
 
-func softer(file []byte) []byte { return resampled(file, 100, 0) }
+func softer(file []byte) []byte { return resampled(file, 140, 0) }
 
 // smaller shrinks the part by 8 %.
 func smaller(file []byte) []byte { return resampled(file, 480, 19) }
