@@ -19,7 +19,8 @@ test('the editor asks for the margin once, and shades it on the template', async
   page,
   review,
 }) => {
-  expect(await node.cli(['status'])).toContain('states no margin that may leave the image')
+  const warnings = async () => (await node.get<{ warnings: string[] }>('v1/status')).warnings.join()
+  await expect.poll(warnings).toContain('states no margin that may leave the image')
   await review.open(node, { hash: `products/${recipe}` })
   const question = page.getByText(/How much of the template’s edge may leave the image/)
   const margin = page.getByLabel('Margin that may leave the image, px')

@@ -34,7 +34,6 @@ const shownElsewhere = (active: Recipe, tab: string) => [
   'RECIPE_LOADING', // the header
   'RECIPE_UNPROVEN', // the header, and the tab Run
   ...(tab === 'run' ? ['TOOL_AWAITS_KNOWN_PART'] : []), // the card that confirms the part
-  ...(tab === 'checks' ? ['RECIPE_WITHOUT_MARGIN'] : []), // the editor's question
   ...(tab === 'models' ? [] : ['MODEL_UNVALIDATED']),
 ]
 
@@ -98,6 +97,9 @@ export function ProductPage(props: Props) {
       detail: it === 'versions' && openDrafts.length > 0 && openDrafts.length,
     }))
   const isTaught = taught?.value?.products.some((it) => it.recipes.includes(name))
+  // The editor asks for the margin itself.
+  const isAsked = ({ code }: { code: string }) =>
+    code === 'RECIPE_WITHOUT_MARGIN' && section === 'checks' && user.canChange
   const notes = (
     <>
       {props.notes}
@@ -106,7 +108,10 @@ export function ProductPage(props: Props) {
         <Note tone="neutral">{versionText.summary.retired}</Note>
       )}
       {active && !active.loading && (
-        <WarningList warnings={active.problems} isBad={!active.ready} />
+        <WarningList
+          warnings={active.problems.filter((it) => !isAsked(it))}
+          isBad={!active.ready}
+        />
       )}
       {active && (
         <Warnings key={active.ref.revision} recipe={name} except={shownElsewhere(active, tab)} />
