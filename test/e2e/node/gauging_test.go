@@ -29,7 +29,7 @@ keep: {pass: all}
 regions: [{name: rim, tool: across, box: [0, 0, 480, 360]}]
 tools:
   across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.05,
-                   caliper: {pick: strongest}, grey_outside: [0, 255], masters: [%s]}}
+                   caliper: {pick: strongest}, grey_outside: [0, 255], two_point_px: none, masters: [%s]}}
 `, testutil.LongBudget, tolerance, masters)
 }
 
