@@ -17,7 +17,6 @@ import { useIdentity } from '../auth/useIdentity.ts'
 import { ExportDialog } from '../export/ExportDialog.tsx'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
 import { LineView } from '../line/LineView.tsx'
-import { PartReport } from '../report/PartReport.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
 import { RunPage } from '../run/RunScreen.tsx'
@@ -33,6 +32,10 @@ import { TopBar } from './TopBar.tsx'
 import { consoleViews } from './views.ts'
 
 const Console = lazy(() => import('../console/Console.tsx'))
+// An operator's page rarely needs a part's report, so it is loaded on demand.
+const PartReport = lazy(async () => ({
+  default: (await import('../report/PartReport.tsx')).PartReport,
+}))
 
 /** A click leaves the focus with the page, so that Space presses no button and F is not typed into the search field. */
 function keepFocusOnPage(event: MouseEvent): void {
@@ -152,7 +155,11 @@ export function App({ store }: { store: ReviewStore }) {
             </Suspense>
           </Activity>
         )}
-        {showsReport && identity && <PartReport key={route.params.id} id={route.params.id ?? ''} />}
+        <Suspense>
+          {showsReport && identity && (
+            <PartReport key={route.params.id} id={route.params.id ?? ''} />
+          )}
+        </Suspense>
         {showsLine && <LineView {...{ route, identity, operator }} />}
       </div>
       {dialog === 'export' && identity && (
