@@ -80,7 +80,9 @@ def teach(home, good, flags, defects=None, boxes=None, serials=None, backbone_di
         taught = teach_files(BIN, home, "part", arguments, backbone_dir)
     # The model is measured, so it must score every image: also a gross defect that the image limits would refuse.
     recipe = home / "recipes" / "part.yaml"
-    recipe.write_text(re.sub(r"(?m)^  (min_\w+|max_mean|refuse_repeated):.*\n", "", recipe.read_text()))
+    # eval_guards.py measures the recipe unchanged.
+    text = re.sub(r"(?m)^  (min_\w+|max_mean|sharpness_scale|refuse_repeated):.*\n", "", recipe.read_text())
+    recipe.write_text(re.sub(r"(?m)^image:.*", "image:\n  refuse_repeated: false", text))
     return taught
 
 
