@@ -137,7 +137,7 @@ class Products:
             yield [
                 Box(*(d["box"].get(key, 0) for key in corners), d["class"], d["score"])
                 for d in defects
-                if not d.get("count") and d["score"] >= DOUBTFUL
+                if not (d.get("count") or d.get("value") or d["class"] == "unknown_object") and d["score"] >= DOUBTFUL
             ]
 
     def frame_seconds(self, name, images):

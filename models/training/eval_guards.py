@@ -67,6 +67,7 @@ class Plant:
         """Judges each image by the first recipe, but expects the image's true counts and `missing` further objects."""
         self.assay("recipes", "export", "part", "--dir", self.temp / "recipes")
         recipe = yaml.safe_load((self.temp / "recipes/part.yaml").read_text())
+        recipe.get("objects", {}).pop("offered_total", None)
         folder = self.temp / f"counted-{missing}"
         files = copy([path for path, _ in tests], folder / "good")
         self.assay("collection", "add", folder.name, folder, "--use=teaching")
@@ -76,7 +77,9 @@ class Plant:
             counts = collections.Counter(box.label for box in boxes)
             counts[counts.most_common(1)[0][0]] += missing
             for name in classes:
-                recipe["classes"].setdefault(name, {})["expect"] = counts[name]
+                rule = recipe["classes"].setdefault(name, {})
+                rule["expect"] = counts[name]
+                rule.pop("offered", None)
             request = {"edited": {"yaml": json.dumps(recipe)}, "test_set": folder.name, "item": items[file.name]}
             judgement = self.client.call("try", request)["judgement"]
             verdict = judgement["verdict"].removeprefix("VERDICT_")

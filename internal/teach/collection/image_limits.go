@@ -17,9 +17,7 @@ import (
 // and only a detector widens it, if it would refuse one of the detector's own images.
 func fitImageLimits(made *teach.Taught, r *inspection.Recipe, tool string, isFirst bool) {
 	isDetector := r.Tool(tool).Detector != ""
-	// The frames may show only some of several views. A detector of defects would pass a black image without limits.
-	mayAdd := isFirst && (len(r.Views) <= 1 || isDetector)
-	mayReplace := isFirst && len(r.Views) <= 1 && len(r.Tools) <= 1
+	mayAdd, mayReplace := allowedLimitChanges(r, isDetector, isFirst)
 	stated := r.Image.NumbersByKey()
 	marked := recipe.ProposedImageKeys(made.Recipe.YAML)
 	fitted := inspection.LimitsFor(made.Frames, r.ImageNeeds())
@@ -45,6 +43,12 @@ func fitImageLimits(made *teach.Taught, r *inspection.Recipe, tool string, isFir
 		made.Notes = append(made.Notes, "The recipe has got these image limits from the taught images: "+
 			strings.Join(added, ", "))
 	}
+}
+
+func allowedLimitChanges(r *inspection.Recipe, isDetector, isFirst bool) (mayAdd, mayReplace bool) {
+	// The frames may show only some of several views. A detector of defects would pass a black image without limits.
+	hasOneView := len(r.Views) <= 1
+	return isFirst && (hasOneView || isDetector), isFirst && hasOneView && len(r.Tools) <= 1
 }
 
 // fitProfileLimit writes the limit against other products, if the recipe needs one. Unless mayReplace is true, it only
