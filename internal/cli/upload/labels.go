@@ -67,7 +67,7 @@ func (l *Labels) Read(req layout.Request) (layout.Set, error) {
 // Open returns the source for the paths of a command, on which a ZIP file is a folder until the command ends.
 func Open(paths []string) (layout.Disk, error) {
 	disk, err := layout.OpenArchives(paths...)
-	cobra.OnFinalize(func() { _ = disk.Close() }) // What is left lies in the system's folder for temporary files.
+	cobra.OnFinalize(disk.Close)
 	return disk, AsUsage(err)
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/scratch"
 )
 
 // The limits of a ZIP file, which apply to what it unpacks to.
@@ -22,7 +23,7 @@ const (
 // OpenArchives returns a Disk on which each ZIP file among the paths is a folder. A path may also lead into a ZIP file,
 // as export.zip/good does. The files are unpacked into a temporary folder, which Disk.Close removes.
 func OpenArchives(paths ...string) (Disk, error) {
-	d := Disk{unpacked: map[string]string{}}
+	d := Disk{unpacked: map[string]*scratch.Dir{}}
 	for _, given := range paths {
 		path := d.Abs(given)
 		info, err := os.Stat(path)
@@ -31,15 +32,14 @@ func OpenArchives(paths ...string) (Disk, error) {
 			info, err = os.Stat(path)
 		}
 		switch {
-		case err != nil, !info.Mode().IsRegular(), d.unpacked[path] != "":
+		case err != nil, !info.Mode().IsRegular(), d.unpacked[path] != nil:
 		case hasExt(path, ".tar", ".gz", ".tgz", ".bz2", ".xz", ".7z", ".rar"):
-			return Disk{}, errors.Join(invalid("%s is an archive, but not a ZIP file: unpack it", given), d.Close())
+			d.Close()
+			return Disk{}, invalid("%s is an archive, but not a ZIP file: unpack it", given)
 		case hasExt(path, ".zip"):
-			if d.unpacked[path], err = os.MkdirTemp("", "assay-archive-"); err == nil {
-				err = unpack(path, d.unpacked[path])
-			}
-			if err != nil {
-				return Disk{}, errors.Join(invalid("%s cannot be unpacked: %v", given, err), d.Close())
+			if err := d.unpack(path); err != nil {
+				d.Close()
+				return Disk{}, invalid("%s cannot be unpacked: %v", given, err)
 			}
 		}
 	}
@@ -47,16 +47,15 @@ func OpenArchives(paths ...string) (Disk, error) {
 }
 
 // Close removes what OpenArchives has unpacked.
-func (d Disk) Close() (err error) {
+func (d Disk) Close() {
 	for _, dir := range d.unpacked {
-		err = errors.Join(err, os.RemoveAll(dir))
+		dir.Close()
 	}
-	return err
 }
 
 // unpack checks all entries before it writes the first. The stated sizes can be trusted, because archive/zip fails if an
 // entry is longer.
-func unpack(archive, dir string) error {
+func (d Disk) unpack(archive string) error {
 	z, err := zip.OpenReader(archive)
 	if err != nil {
 		return fmt.Errorf("%w: download it again, or unpack it yourself", err)
@@ -75,11 +74,16 @@ func unpack(archive, dir string) error {
 			return fmt.Errorf("%.80q is a link, or leads out of the archive's folder: export the images again", f.Name)
 		}
 	}
+	dir, err := scratch.NewDir(os.TempDir(), "assay-archive-", int64(total))
+	if err != nil {
+		return err
+	}
+	d.unpacked[archive] = dir
 	for _, f := range z.File {
 		if slices.ContainsFunc(strings.Split(f.Name, "/"), inspection.IsSystemFile) {
 			continue
 		}
-		if err := unpackEntry(f, filepath.Join(dir, f.Name)); err != nil {
+		if err := unpackEntry(f, filepath.Join(dir.Path, f.Name)); err != nil {
 			return fmt.Errorf("%.80q: %w: unpack it yourself", f.Name, err)
 		}
 	}

@@ -66,15 +66,9 @@ func TestAZIPFileIsReadLikeAFolder(t *testing.T) {
 			t.Fatalf("%s: got %s, %v; want %s", args, got, err, want)
 		}
 		_, whileOpen := os.Stat(set.Images[0].Local)
-		err = disk.Close()
-		if _, closed := os.Stat(set.Images[0].Local); whileOpen != nil || err != nil || closed == nil {
-			t.Errorf(
-				"%s: the unpacked image gives %v, and %v after Close, which gives %v",
-				args,
-				whileOpen,
-				closed,
-				err,
-			)
+		disk.Close()
+		if _, closed := os.Stat(set.Images[0].Local); whileOpen != nil || closed == nil {
+			t.Errorf("%s: the unpacked image gives %v, and %v after Close", args, whileOpen, closed)
 		}
 	}
 }
@@ -130,7 +124,7 @@ func TestNoEntryOfAZIPFileLeavesItsFolder(t *testing.T) {
 		name := rapid.StringMatching(`((\.\.|\.|x)[/\\]){0,4}a\.png`).Draw(t, "name")
 		writeZIP(t, archive, photos(name), nil)
 		if disk, err := OpenArchives(archive); err == nil {
-			_ = disk.Close()
+			disk.Close()
 		}
 		_ = filepath.WalkDir(outer, func(path string, _ fs.DirEntry, _ error) error {
 			if !isWithin(temp, path) {

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
+	"github.com/assay-vision/assay/internal/scratch"
 )
 
 // Entries contains the sorted names in one folder.
@@ -37,14 +38,14 @@ type Source interface {
 
 // Disk is the Source for this machine's files. It follows symbolic links.
 type Disk struct {
-	unpacked map[string]string // unpacked has the temporary folder of each ZIP file. See OpenArchives.
+	unpacked map[string]*scratch.Dir // unpacked has the temporary folder of each ZIP file. See OpenArchives.
 }
 
 // Local implements Source.
 func (d Disk) Local(path string) string {
 	for archive, dir := range d.unpacked {
 		if isWithin(path, archive) {
-			return filepath.Join(dir, relative(archive, path))
+			return filepath.Join(dir.Path, relative(archive, path))
 		}
 	}
 	return path
