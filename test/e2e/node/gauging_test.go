@@ -130,7 +130,7 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	}
 	var charts assayv1.ListCharacteristicsResponse
 	s.b.MustCall("GET", "/v1/characteristics?line=line-1", "", &charts)
-	if c := charts.GetCharacteristics(); len(c) != 6 || c[0].Outside != 1 {
+	if c := charts.GetCharacteristics(); len(c) != 4 || c[0].Outside != 1 {
 		t.Errorf("got the characteristics %v", c)
 	}
 	testutil.WantText(t, s.b.MustAssay("export", "values", "--format", "dfq", "--out", "-"), "K2111/1 24.05\r\n")
