@@ -12295,7 +12295,7 @@ components:
           additionalProperties:
             type: integer
             format: int32
-          description: The counts that teaching has written into the recipe, by class. They are those of most of the images.
+          description: The counts that teaching has written into the recipe, by class. They are the most common ones in the images.
       description: What teaching has found out about a detector. Some images are held out once, and are searched by a detector that has learned only the others. The stored version has learned all images.
       required:
         - classes

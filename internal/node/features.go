@@ -70,23 +70,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 			return inference.NewObserver(ctx, n.engine, r)
 		},
 	})
-	trials := editor.New(editor.Deps{
-		Node:        n.cfg.Name(),
-		Catalog:     n.catalog,
-		Engine:      n.engine,
-		LocalTime:   func() time.Time { return n.localTime(0) },
-		Store:       n.store,
-		Images:      images,
-		Sets:        sets,
-		Calibration: n.bindings.CalibrationOfResult,
-		WouldStop:   n.bindings.WouldStop,
-
-		CountedVerdict: collection.CountedVerdict(n.models.Repository()),
-	})
-	n.onClose(func(context.Context) error {
-		trials.Close()
-		return nil
-	})
+	trials := n.openEditor(images, sets)
 	n.catalog.SetGate(
 		release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels{n.models.Repository()}),
 	)
@@ -117,6 +101,27 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.activityFeature(),
 	}
 	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})
+}
+
+func (n *Node) openEditor(images testset.Images, sets *testset.Service) *editor.Service {
+	trials := editor.New(editor.Deps{
+		Node:        n.cfg.Name(),
+		Catalog:     n.catalog,
+		Engine:      n.engine,
+		LocalTime:   func() time.Time { return n.localTime(0) },
+		Store:       n.store,
+		Images:      images,
+		Sets:        sets,
+		Calibration: n.bindings.CalibrationOfResult,
+		WouldStop:   n.bindings.WouldStop,
+
+		CountedVerdict: collection.CountedVerdict(n.models.Repository()),
+	})
+	n.onClose(func(context.Context) error {
+		trials.Close()
+		return nil
+	})
+	return trials
 }
 
 func (n *Node) rollbackWatcher(sets *testset.Service, replays *replay.Service) rollback.Watcher {

@@ -5285,7 +5285,7 @@ export interface components {
             tooSmall: boolean;
             /** @description True if the model needs more than half of the cycle time on one core. */
             tooSlow: boolean;
-            /** @description The counts that teaching has written into the recipe, by class. They are those of most of the images. */
+            /** @description The counts that teaching has written into the recipe, by class. They are the most common ones in the images. */
             newCounts: {
                 [key: string]: number;
             };

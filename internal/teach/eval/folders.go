@@ -27,36 +27,41 @@ func readFolder(src layout.Source, dir string, task Task, normal string) (Set, e
 			return export, err
 		}
 	}
+	if task == Detect {
+		return Set{}, errors.New("it has no annotations: name a COCO file, or the export of a labelling tool")
+	}
+	return set, set.interpretFolders(names, split, normal, unpaired)
+}
+
+// interpretFolders decides the task if that is open, and which of the class folders `names` has the normal kind.
+func (s *Set) interpretFolders(names []string, split, normal string, unpaired []string) error {
 	isNormal := func(name string) bool {
 		isDefault := func(known string) bool { return strings.EqualFold(known, name) }
 		return name == normal || normal == "" && slices.ContainsFunc(DefaultNormal(), isDefault)
 	}
-	if task == Detect {
-		return Set{}, errors.New("it has no annotations: name a COCO file, or the export of a labelling tool")
-	}
-	if task == "" {
-		set.Task = Classify
-		if len(unpaired) > 0 || set.HasMasks() || slices.ContainsFunc(names, isNormal) {
-			set.Task = Anomaly
+	if s.Task == "" {
+		s.Task = Classify
+		if len(unpaired) > 0 || s.HasMasks() || slices.ContainsFunc(names, isNormal) {
+			s.Task = Anomaly
 		}
 	}
 	for _, name := range names {
 		switch {
-		case set.Task != Anomaly || !isNormal(name):
-			set.Classes = append(set.Classes, name)
-		case set.Normal != "":
-			return Set{}, fmt.Errorf("the folders %s and %s may both be the normal kind: say which", set.Normal, name)
+		case s.Task != Anomaly || !isNormal(name):
+			s.Classes = append(s.Classes, name)
+		case s.Normal != "":
+			return fmt.Errorf("the folders %s and %s may both be the normal kind: say which", s.Normal, name)
 		default:
-			set.Normal = name
+			s.Normal = name
 		}
 	}
-	if err := set.checkNesting(split, names, isNormal); err != nil {
-		return Set{}, err
+	if err := s.checkNesting(split, names, isNormal); err != nil {
+		return err
 	}
-	if err := set.checkMasks(unpaired); err != nil {
-		return Set{}, err
+	if err := s.checkMasks(unpaired); err != nil {
+		return err
 	}
-	return set, set.validateFolders(names, normal)
+	return s.validateFolders(names, normal)
 }
 
 // testSplit returns the folder that contains the class folders, with a trailing slash. That is "test/" in MVTec AD and

@@ -266,25 +266,9 @@ const needsRecursive = "in a sub-folder, which needs --recursive"
 
 // addLabelled adds an image with the label of its folders or, if these say nothing, of its boxes.
 func (l *labeller) addLabelled(im *Image, f finding) error {
-	var defects []Box
-	for _, b := range im.Boxes {
-		switch {
-		case isGoodName(b.Class), suggestsGood(b.Class) && f.truth == good:
-			continue
-		case suggestsGood(b.Class) && f.truth == unknown:
-			return invalid("%s: the class %q may mean good parts or a defect: rename it to good, or to a name without "+
-				"such a word", im.Annotation, b.Class)
-		case suggestsGood(b.Class):
-			l.warn(
-				"%s: the boxes of the class %q count as defects: if they mark good objects, rename the class to good",
-				im.Annotation,
-				b.Class,
-			)
-		case f.truth == good:
-			return invalid("%s marks a defect in %s, but %s is given as good: move the image to the bad parts, "+
-				"or remove its annotation", im.Annotation, l.show(im.Path), l.show(f.folder))
-		}
-		defects = append(defects, b)
+	defects, err := l.defectsOf(im, f)
+	if err != nil {
+		return err
 	}
 	if f.isByPlace && im.Annotation != "" && len(defects) == 0 {
 		l.warn("%s is a class of defects, because it lies beside a folder of good parts, so even its images without a "+
@@ -313,4 +297,32 @@ func (l *labeller) addLabelled(im *Image, f finding) error {
 	}
 	l.add(im, f.folder)
 	return nil
+}
+
+// defectsOf returns the boxes of an image that mark defects. It refuses a box that contradicts the image's folder.
+func (l *labeller) defectsOf(im *Image, f finding) (defects []Box, _ error) {
+	for _, b := range im.Boxes {
+		switch {
+		case isGoodName(b.Class), suggestsGood(b.Class) && f.truth == good:
+			continue
+		case suggestsGood(b.Class) && f.truth == unknown:
+			return nil, invalid(
+				"%s: the class %q may mean good parts or a defect: rename it to good, or to a name without "+
+					"such a word",
+				im.Annotation,
+				b.Class,
+			)
+		case suggestsGood(b.Class):
+			l.warn(
+				"%s: the boxes of the class %q count as defects: if they mark good objects, rename the class to good",
+				im.Annotation,
+				b.Class,
+			)
+		case f.truth == good:
+			return nil, invalid("%s marks a defect in %s, but %s is given as good: move the image to the bad parts, "+
+				"or remove its annotation", im.Annotation, l.show(im.Path), l.show(f.folder))
+		}
+		defects = append(defects, b)
+	}
+	return defects, nil
 }

@@ -39,33 +39,22 @@ func (r *reader) readListed() error {
 }
 
 func (r *reader) addListed(file string, f annotation.File) error {
-	owner := r.folderWith(file)
-	if owner != nil {
+	if owner := r.folderWith(file); owner != nil {
 		owner.isAnnotated = true
 		r.others[file] = true
 	}
 	hasBox := slices.ContainsFunc(f.Images, func(entry annotation.Image) bool { return len(entry.Boxes) > 0 })
 	entryOf := map[string]string{}
 	for _, entry := range f.Images {
-		paths := r.findListed(file, entry, owner != nil)
-		if f.IsSidecar {
-			paths = r.findBySidecar(file, entry.File, owner != nil)
-		}
-		switch {
-		case len(paths) == 0 && owner == nil:
+		path, err := r.findEntry(file, f, entry)
+		if err != nil {
+			return err
+		} else if path == "" {
 			continue
-		case len(paths) == 0 && (len(entry.Boxes) > 0 || f.IsSidecar && len(f.Empty) > 0):
-			return r.missingImage(file, entry.File)
-		case len(paths) == 0:
-			r.Skipped = append(r.Skipped, skippedEntry(entry.File, r.show(file)))
-			continue
-		case len(paths) > 1:
-			return invalid("%s lists %s, which could be %s or %s: give the images different names",
-				r.show(file), entry.File, r.show(paths[0]), r.show(paths[1]))
 		}
 		r.others[file] = true
-		r.annotated[filepath.Dir(paths[0])] = true
-		im := r.byPath[paths[0]]
+		r.annotated[filepath.Dir(path)] = true
+		im := r.byPath[path]
 		if im == nil {
 			continue
 		}
@@ -87,6 +76,30 @@ func (r *reader) addListed(file string, f annotation.File) error {
 		return invalid("%s: %s has no box with an area: give it one, or remove it", r.show(file), f.Empty[0])
 	}
 	return nil
+}
+
+// findEntry returns the path of the image that an entry of the file f means, or "" if that image can be passed over.
+func (r *reader) findEntry(file string, f annotation.File, entry annotation.Image) (string, error) {
+	isGiven := r.folderWith(file) != nil
+	var paths []string
+	if f.IsSidecar {
+		paths = r.findBySidecar(file, entry.File, isGiven)
+	} else {
+		paths = r.findListed(file, entry, isGiven)
+	}
+	switch {
+	case len(paths) == 1:
+		return paths[0], nil
+	case len(paths) > 1:
+		return "", invalid("%s lists %s, which could be %s or %s: give the images different names",
+			r.show(file), entry.File, r.show(paths[0]), r.show(paths[1]))
+	case !isGiven:
+	case len(entry.Boxes) > 0 || f.IsSidecar && len(f.Empty) > 0:
+		return "", r.missingImage(file, entry.File)
+	default:
+		r.Skipped = append(r.Skipped, skippedEntry(entry.File, r.show(file)))
+	}
+	return "", nil
 }
 
 func (r *reader) addEntry(file string, im *Image, entry annotation.Image) error {

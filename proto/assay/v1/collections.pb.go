@@ -1900,7 +1900,7 @@ type DetectorReport struct {
 	TooSmall bool `protobuf:"varint,7,opt,name=too_small,json=tooSmall,proto3" json:"too_small,omitempty"`
 	// True if the model needs more than half of the cycle time on one core.
 	TooSlow bool `protobuf:"varint,8,opt,name=too_slow,json=tooSlow,proto3" json:"too_slow,omitempty"`
-	// The counts that teaching has written into the recipe, by class. They are those of most of the images.
+	// The counts that teaching has written into the recipe, by class. They are the most common ones in the images.
 	NewCounts     map[string]int32 `protobuf:"bytes,9,rep,name=new_counts,json=newCounts,proto3" json:"new_counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
