@@ -112,6 +112,7 @@ func TestALoneFolderIsNotGoodWhileAnUnreadFileMentionsItsImages(t *testing.T) {
 		labelCase{files.with("p/serials.csv", "file,serial\na.png,1"), "new p/photos", good},
 		labelCase{files.with("p/answers.json", `{"result_id": "1", "file": "a.png"}`), "new p/photos", good},
 		labelCase{files.with("p/package.json", `{"name": "a", "icon": "data.png"}`), "new p/photos", good},
+		labelCase{files.with("far.json", `{"file": "a.png"}`), "new p/photos", good},
 		labelCase{files.with("p/other/a.png", photo).with("p/other/x.csv", "a.png,1"), "new p/photos", good},
 	))
 }

@@ -142,7 +142,7 @@ type reader struct {
 	// These fields only cache what the source has answered.
 	entries     map[string]Entries
 	stems       map[string]map[string][]string
-	nearbyFiles []string
+	besideFiles []string
 }
 
 // read finds the images under the paths, and gives them their annotations.

@@ -13,7 +13,10 @@ import (
 
 // readListed reads the JSON and XML files under the arguments, and those nearby that list one of the images.
 func (r *reader) readListed() error {
-	found := slices.Concat(slices.Collect(maps.Keys(r.others)), r.nearby())
+	found := slices.Concat(slices.Collect(maps.Keys(r.others)), r.beside())
+	for _, dir := range r.surroundings() {
+		found = slices.Concat(found, r.filesIn(dir, ".json"), r.filesIn(r.subfolder(dir, "annotations"), ".json"))
+	}
 	found = slices.DeleteFunc(found, func(file string) bool { return !hasExt(file, ".json", ".xml") })
 	slices.Sort(found)
 	for _, file := range slices.Compact(found) {

@@ -14,49 +14,57 @@ import (
 	"github.com/assay-vision/assay/internal/capture/files"
 )
 
-// nearby returns the XML, JSON and CSV files beside the arguments, where a tool may have put their annotations. Those
-// are the files in the surroundings, and in the subfolders there that have no images of their own.
-func (r *reader) nearby() []string {
-	if r.nearbyFiles != nil {
-		return r.nearbyFiles
+// beside returns the XML, JSON and CSV files beside the arguments, where a tool may have put their annotations. Those
+// are the files in the folders from each argument up to its parent or the root of its export, and in the subfolders
+// there that have no images of their own.
+func (r *reader) beside() []string {
+	if r.besideFiles != nil {
+		return r.besideFiles
 	}
-	folders := r.surroundings()
+	var above, subfolders []string
 	for _, a := range r.args {
 		top := filepath.Dir(a.dir())
 		if root := exportRoot(a.dir()); isWithin(top, root) {
 			top = root
 		}
-		for _, dir := range foldersDown(top, a.dir()) {
-			for _, name := range r.entriesOf(dir).Folders {
-				// Annotations/train mirrors JPEGImages/train.
-				beside := filepath.Join(dir, name)
-				folders = append(folders, beside, filepath.Join(beside, filepath.Base(a.dir())))
+		above = append(above, foldersDown(top, a.dir())...)
+	}
+	slices.Sort(above)
+	r.besideFiles = []string{}
+	for _, dir := range slices.Compact(above) {
+		r.besideFiles = append(r.besideFiles, r.filesIn(dir, tableExtensions...)...)
+		for _, name := range r.entriesOf(dir).Folders {
+			if !strings.HasPrefix(name, ".") {
+				subfolders = append(subfolders, filepath.Join(dir, name))
 			}
 		}
 	}
-	for _, dir := range r.surroundings() {
-		folders = append(folders, r.subfolder(dir, "annotations"))
-	}
-	r.nearbyFiles = []string{}
-	slices.Sort(folders)
-	for _, dir := range slices.Compact(folders) {
-		found := r.filesIn(dir, tableExtensions...)
-		isElsewhere := !slices.Contains(r.surroundings(), dir)
-		if len(found) > 0 && !(isElsewhere && (isHiddenFolder(dir) || len(r.imagesIn(dir)) > 0)) {
-			r.nearbyFiles = append(r.nearbyFiles, found...)
+	for _, dir := range subfolders {
+		for _, folder := range append(r.mirrorsIn(dir), dir) {
+			if found := r.filesIn(folder, tableExtensions...); len(found) > 0 && len(r.imagesIn(folder)) == 0 {
+				r.besideFiles = append(r.besideFiles, found...)
+			}
 		}
 	}
-	return r.nearbyFiles
+	return r.besideFiles
+}
+
+// mirrorsIn returns the subfolders of dir that are named like an argument, as Annotations/train is like images/train.
+func (r *reader) mirrorsIn(dir string) (mirrors []string) {
+	for _, name := range r.entriesOf(dir).Folders {
+		if slices.ContainsFunc(r.args, func(a *argument) bool { return filepath.Base(a.dir()) == name }) {
+			mirrors = append(mirrors, filepath.Join(dir, name))
+		}
+	}
+	return mirrors
 }
 
 var tableExtensions = []string{".xml", ".json", ".jsonl", ".ndjson", ".csv", ".tsv"}
 
-func isHiddenFolder(dir string) bool { return strings.HasPrefix(filepath.Base(dir), ".") }
-
 // unreadAnnotation returns a file that seems to annotate some of the images in a form or a place that this package does
 // not read, such as VIA's JSON or Roboflow's CSV, or "". The images lie in one folder.
 func (r *reader) unreadAnnotation(images []*Image) string {
-	for _, file := range slices.Concat(slices.Sorted(maps.Keys(r.others)), r.nearby()) {
+	for _, file := range slices.Concat(slices.Sorted(maps.Keys(r.others)), r.beside()) {
 		if r.others[file] || !hasExt(file, tableExtensions...) && !hasExt(file, ".txt") {
 			continue
 		}
