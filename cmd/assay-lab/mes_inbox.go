@@ -114,9 +114,12 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 	failed := 0
 	for _, b := range mesBoards {
 		for _, station := range []string{hermesStation, plcStation} {
-			passed := b.failsAt != station || b.serial == mesRepaired
+			// An open finding stops its board at every station, so the earlier station reports that board again.
+			passed := b.failsAt == "" || b.serial == mesRepaired
 			if want.addPart(station, b.serial, 0, passed); !passed {
 				failed++
+			}
+			if !passed && b.failsAt == station {
 				break
 			}
 		}

@@ -69,7 +69,7 @@ func TestChangesPassTheGate(t *testing.T) {
 
 	out := run("ann", 1, "recipes", "apply",
 		edit("review_at: 0.3, reject_at: 0.49", "ignore: true}\n  open: {review_at: 1"), "--reason", "fewer calls")
-	testutil.WantText(t, out, "would pass 1 confirmed defect (BAD-1)", "--override")
+	testutil.WantText(t, out, "would pass 1 confirmed defect (BAD-1)", "--accept IMAGE")
 	loose := draftIn(out)
 	testutil.WantText(t, run("bob", 0, "drafts", "show", loose), "by ann", `-  "*": {review_at: 0.3`)
 	accept := []string{"recipes", "release", loose, "--reason", "the customer accepts them", "--accept"}

@@ -13,7 +13,7 @@ func TestLabMESReachesEverySystem(t *testing.T) {
 	t.Parallel()
 	out := runLab(t, []string{"DEMO_SECONDS=0", "ASSAY_RABBITMQ=", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)}, "mes")
 	testutil.WantText(t, out, "IPC-CFX is left out", "FailedBoard=2", "0x0001", "MQTT (mosquitto)", "CSV files",
-		"12 passed, 3 failed, 1 repair, alarm raised and cleared")
+		"10 passed, 5 failed, 1 repair, alarm raised and cleared")
 }
 
 // Three nodes inspect the frames of one camera. The demo kills the node that the camera is connected to, and no frame
