@@ -21,7 +21,7 @@ func (t Tool) countNames() (names []string) {
 	for _, class := range t.countedClasses() {
 		names = append(names, ObjectsOfClass(class))
 	}
-	if t.Objects.limitsTotal() {
+	if t.Objects.Total != nil {
 		names = append(names, ValueTotalObjects)
 	}
 	if t.Objects.IgnoreBorder != 0 {
@@ -102,7 +102,9 @@ func (c *evaluation) checkCounts(o Observation, parts []detectedPart) {
 		t.found = len(all)
 		t.possible = t.found + c.countDoubtful(boxes, all, func(Defect) bool { return true })
 		tallies = append(tallies, t)
-		c.values = append(c.values, countValue(ValueTotalObjects, t.found, rules.Total))
+		if rules.Total != nil { // An offer that nobody has accepted adds nothing to what other systems receive.
+			c.values = append(c.values, countValue(ValueTotalObjects, t.found, rules.Total))
+		}
 	}
 	if c.tool.Objects.IgnoreBorder != 0 {
 		c.values = append(c.values, countValue(ValueIgnoredObjects, ignored, nil))

@@ -11865,7 +11865,6 @@ components:
         - from
         - to
         - lines
-        - expiry
     ContainmentState:
       description: |-
         - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.

@@ -5044,7 +5044,7 @@ export interface components {
             /** @description Restricts the search to these production lines. The node fills this in if the caller may access only certain lines. */
             lines: string[];
             /** @description Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has passed against this earlier date, such as 2029-01-31. It is ignored in a request. */
-            expiry: string;
+            expiry?: string;
         };
         /**
          * @description - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.

@@ -157,6 +157,10 @@ func fromContainment(c Containment) *assayv1.Containment {
 	if c.Examined != nil {
 		examined = new(proto.FromInt(*c.Examined))
 	}
+	var expiry *string
+	if c.Scope.Expiry != "" {
+		expiry = &c.Scope.Expiry
+	}
 	return &assayv1.Containment{
 		Id: c.ID,
 		Scope: &assayv1.ContainmentScope{
@@ -167,7 +171,7 @@ func fromContainment(c Containment) *assayv1.Containment {
 			From:    proto.FromTime(c.Scope.From),
 			To:      proto.FromTime(c.Scope.To),
 			Lines:   c.Scope.Lines,
-			Expiry:  c.Scope.Expiry,
+			Expiry:  expiry,
 		},
 		ReplayIds:     c.Replays,
 		State:         proto.EnumByName[assayv1.ContainmentState](c.State),

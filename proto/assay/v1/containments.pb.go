@@ -164,7 +164,7 @@ type ContainmentScope struct {
 	Lines []string `protobuf:"bytes,7,rep,name=lines,proto3" json:"lines,omitempty"`
 	// Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has
 	// passed against this earlier date, such as 2029-01-31. It is ignored in a request.
-	Expiry        string `protobuf:"bytes,8,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	Expiry        *string `protobuf:"bytes,8,opt,name=expiry,proto3,oneof" json:"expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -249,8 +249,8 @@ func (x *ContainmentScope) GetLines() []string {
 }
 
 func (x *ContainmentScope) GetExpiry() string {
-	if x != nil {
-		return x.Expiry
+	if x != nil && x.Expiry != nil {
+		return *x.Expiry
 	}
 	return ""
 }
@@ -1142,7 +1142,7 @@ var File_assay_v1_containments_proto protoreflect.FileDescriptor
 
 const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf6\x01\n" +
+	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x02\n" +
 	"\x10ContainmentScope\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1150,8 +1150,9 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\arecipes\x18\x04 \x03(\tR\arecipes\x12.\n" +
 	"\x04from\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\a \x03(\tR\x05lines\x12\x16\n" +
-	"\x06expiry\x18\b \x01(\tR\x06expiry\"i\n" +
+	"\x05lines\x18\a \x03(\tR\x05lines\x12\x1b\n" +
+	"\x06expiry\x18\b \x01(\tH\x00R\x06expiry\x88\x01\x01B\t\n" +
+	"\a_expiry\"i\n" +
 	"\x0fContainmentStep\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12.\n" +
@@ -1322,6 +1323,7 @@ func file_assay_v1_containments_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_containments_proto_msgTypes[0].OneofWrappers = []any{}
 	file_assay_v1_containments_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
