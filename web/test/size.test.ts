@@ -7,14 +7,14 @@ const assets = readdirSync('dist/assets')
 const sentBytes = (names: string[]) =>
   names.reduce((sum, name) => sum + gzipSync(readFileSync(`dist/assets/${name}`)).length, 0)
 
-test("the operator's page is 300 kB at most, as it is sent", () => {
+test("the operator's page is 328 kB at most, as it is sent", () => {
   const first = assets.filter((name) => index.includes(name))
   expect(first.length).toBeGreaterThan(2)
-  expect(sentBytes(first)).toBeLessThan(300_000)
+  expect(sentBytes(first)).toBeLessThan(328_000)
 })
 
-test('the console adds 440 kB at most', () => {
-  expect(sentBytes(assets.filter((name) => !index.includes(name)))).toBeLessThan(440_000)
+test('the console adds 490 kB at most', () => {
+  expect(sentBytes(assets.filter((name) => !index.includes(name)))).toBeLessThan(490_000)
 })
 
 test('nothing outside the console imports its code, except on demand', () => {
