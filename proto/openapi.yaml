@@ -15519,7 +15519,7 @@ components:
           description: host:port for cameras and other nodes.
         http:
           type: string
-          description: host:port of the REST API and the review page.
+          description: host:port of the REST API and the review page. The host is left out if it is that of `grpc`.
         version:
           type: string
         draining:
@@ -17721,11 +17721,19 @@ components:
           type: string
           format: date-time
           nullable: true
+        serial:
+          type: string
+          description: The part's serial, or empty if it has none.
+        answer:
+          type: string
+          description: The start of the body of a webhook's answer. Only an admin gets it, because a receiver may echo a token.
       required:
         - id
         - revision
         - error
         - at
+        - serial
+        - answer
     Region:
       type: object
       properties:

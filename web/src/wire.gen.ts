@@ -6962,7 +6962,7 @@ export interface components {
             name: string;
             /** @description host:port for cameras and other nodes. */
             grpc: string;
-            /** @description host:port of the REST API and the review page. */
+            /** @description host:port of the REST API and the review page. The host is left out if it is that of `grpc`. */
             http: string;
             version: string;
             /** @description The node is shutting down and accepts no new work. */
@@ -8243,6 +8243,10 @@ export interface components {
             error: string;
             /** Format: date-time */
             at: string | null;
+            /** @description The part's serial, or empty if it has none. */
+            serial: string;
+            /** @description The start of the body of a webhook's answer. Only an admin gets it, because a receiver may echo a token. */
+            answer: string;
         };
         /** @description An area of the image, given as a polygon. Its coordinates are pixels of the frame. If the recipe aligns frames with a template, they are pixels of the template instead. */
         Region: {

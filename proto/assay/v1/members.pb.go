@@ -217,7 +217,7 @@ type Member struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// host:port for cameras and other nodes.
 	Grpc string `protobuf:"bytes,2,opt,name=grpc,proto3" json:"grpc,omitempty"`
-	// host:port of the REST API and the review page.
+	// host:port of the REST API and the review page. The host is left out if it is that of `grpc`.
 	Http    string `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
 	// The node is shutting down and accepts no new work.
