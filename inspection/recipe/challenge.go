@@ -58,6 +58,11 @@ func (d *recipeParser) challenge() {
 }
 
 func (d *recipeParser) challengeParts(parts object) (challengeParts []inspection.ChallengePart) {
+	if len(parts.keys) > maxChallengeParts {
+		d.fail(parts.node, parts.path, fmt.Sprintf("list at most %d", maxChallengeParts),
+			"it has %d parts", len(parts.keys))
+		return nil
+	}
 	faults := len(d.errs)
 	for _, serial := range parts.keys {
 		path := parts.name(clip(serial))
@@ -74,14 +79,6 @@ func (d *recipeParser) challengeParts(parts object) (challengeParts []inspection
 		)
 	}
 	switch {
-	case len(challengeParts) > maxChallengeParts:
-		d.fail(
-			parts.node,
-			parts.path,
-			fmt.Sprintf("list at most %d", maxChallengeParts),
-			"it has %d parts",
-			len(challengeParts),
-		)
 	case len(d.errs) > faults || parts.node.Kind != yaml.MappingNode:
 	case !slices.ContainsFunc(challengeParts, func(m inspection.ChallengePart) bool { return m.Bad }):
 		d.fail(parts.node, parts.path, "add one with verdict: FAIL",

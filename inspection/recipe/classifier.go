@@ -14,13 +14,13 @@ func (d *recipeParser) rules(o object) (map[string]inspection.ClassRule, *inspec
 		d.fail(o.at("classes"), o.name("classes"), "keep one of the two", "sort is set as well")
 	}
 	s := &inspection.ClassifierRules{FailUnsure: o.choice("unsure", "REVIEW", "FAIL") == "FAIL"}
-	entries := Settings{d, o}.Mappings("sort", sortClassKeys{})
-	if n := len(entries); n < inspection.MinSortClasses || n > inspection.MaxSortClasses {
+	settings := Settings{d, o}
+	if n := settings.Len("sort"); n < inspection.MinSortClasses || n > inspection.MaxSortClasses {
 		d.fail(o.at("sort"), o.name("sort"), "list each class as in {name: screw, number: 1, pass: true}",
 			"it needs %d to %d classes, and has %d", inspection.MinSortClasses, inspection.MaxSortClasses, n)
 		return nil, s
 	}
-	for _, entry := range entries {
+	for _, entry := range settings.Mappings("sort", sortClassKeys{}) {
 		const remedy = "write the number that the class had when the model was taught"
 		if !entry.Require("name", "name the class") || !entry.Require("number", remedy) {
 			continue

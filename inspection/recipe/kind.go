@@ -123,6 +123,15 @@ func (s Settings) Mappings(key string, keys any) (all []Settings) {
 	return all
 }
 
+// Len returns the length of the list under key, so that a limit can be checked before the entries are read. It returns
+// 0 if the key does not hold a list.
+func (s Settings) Len(key string) int {
+	if n := s.object.fields[key]; n != nil && n.Kind == yaml.SequenceNode {
+		return len(n.Content)
+	}
+	return 0
+}
+
 // Has reports whether a key is present.
 func (s Settings) Has(key string) bool { return s.object.has(key) }
 

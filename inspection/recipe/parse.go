@@ -98,7 +98,7 @@ func read(source string, data []byte) *recipeParser {
 		return d
 	}
 	d.root = d.object(n, "", keysOf[Schema]()...)
-	if n.Kind != yaml.MappingNode {
+	if n.Kind != yaml.MappingNode || !d.checkToolCounts() {
 		return d
 	}
 	d.names()
@@ -324,6 +324,7 @@ func (d *recipeParser) polygon(n *yaml.Node, field string) []inspection.Point {
 	if n.Kind == yaml.SequenceNode && (len(nodes) < 3 || len(nodes) > maxPoints) {
 		d.fail(n, field, "write its corners in order, the last one joins the first",
 			"it has %d points: want 3 to %d", len(nodes), maxPoints)
+		return nil
 	}
 	var points []inspection.Point
 	for i, p := range nodes {

@@ -14,6 +14,36 @@ import (
 // row to the result.
 const maxToolRegions = 256
 
+// checkToolCounts reports whether the numbers of tools and of regions with a tool are within their limit. It runs
+// before any entry is parsed, because later checks compare each entry with all the others.
+func (d *recipeParser) checkToolCounts() bool {
+	withTool := 0
+	if regions := d.root.fields["regions"]; regions != nil {
+		for _, entry := range regions.Content {
+			if _, tool := child(entry, "tool"); tool != nil {
+				withTool++
+			}
+		}
+	}
+	if !d.checkToolRegionCount(withTool) {
+		return false
+	}
+	if tools := d.root.fields["tools"]; tools != nil && len(tools.Content)/2 > maxToolRegions {
+		d.fail(tools, "tools", "let several regions share one tool",
+			"there are %d, and at most %d regions may have one", len(tools.Content)/2, maxToolRegions)
+		return false
+	}
+	return true
+}
+
+func (d *recipeParser) checkToolRegionCount(count int) bool {
+	if count > maxToolRegions {
+		d.fail(d.root.at("regions"), "regions", "let one region cover several objects, and count them with expect",
+			"%d have a tool, at most %d may", count, maxToolRegions)
+	}
+	return count <= maxToolRegions
+}
+
 // tools parses the "tools" section. If the recipe has no such section, it parses the top-level "model" and "classes"
 // keys instead.
 func (d *recipeParser) tools() {
@@ -122,9 +152,8 @@ func (d *recipeParser) checkCoverage() {
 		return
 	}
 	checked := slices.DeleteFunc(slices.Clone(r.Regions), func(g inspection.Region) bool { return g.Tool == "" })
-	if len(checked) > maxToolRegions {
-		d.fail(d.root.at("regions"), "regions", "let one region cover several objects, and count them with expect",
-			"%d have a tool, at most %d may", len(checked), maxToolRegions)
+	if !d.checkToolRegionCount(len(checked)) { // The key "repeat" has multiplied the entries.
+		return
 	}
 	for _, name := range d.toolNames() {
 		if !slices.ContainsFunc(checked, func(g inspection.Region) bool { return g.Tool == name }) {
@@ -159,9 +188,9 @@ func (d *recipeParser) checkRegion(n *yaml.Node, field string, g inspection.Regi
 		}
 		return
 	}
+	hasClasses := len(d.recipe.Tools[g.Tool].Classes) > 0 // An exclude region affects only tools that have class rules.
 	for _, other := range d.recipe.Regions {
-		// An exclude region affects only tools that have class rules.
-		if other.Hides(g) && len(d.recipe.Tools[g.Tool].Classes) > 0 {
+		if hasClasses && other.Hides(g) {
 			d.fail(n, field, "remove the exclude region, and leave the area out of the other tools' regions",
 				"exclude region %q hides all of region %q from its own tool", other.Name, g.Name)
 		}

@@ -39,11 +39,13 @@ func parseTones(s recipe.Settings) (p palette) {
 			s.Fail(key, "remove it, or remove tones", "the key tones already says how the objects look")
 		}
 	}
-	for _, keys := range s.Mappings("tones", toneKeys{}) {
-		keys.Require("grey", "write the grey level on a good part")
-		p = append(p, tone{keys.Number("grey", 0, math.MaxUint8), keys.Number("min_share", 0.01, 1)})
+	if s.Len("tones") <= maxTones { // A longer list stays unread, and is refused below.
+		for _, keys := range s.Mappings("tones", toneKeys{}) {
+			keys.Require("grey", "write the grey level on a good part")
+			p = append(p, tone{keys.Number("grey", 0, math.MaxUint8), keys.Number("min_share", 0.01, 1)})
+		}
 	}
-	if len(p) > maxTones || !slices.ContainsFunc(p, tone.isObject) || !slices.ContainsFunc(p, tone.isBackground) {
+	if !slices.ContainsFunc(p, tone.isObject) || !slices.ContainsFunc(p, tone.isBackground) {
 		s.Fail("tones", "give min_share to the tones of the objects, and not to those of the background",
 			"it must have 2 to %d tones, of both kinds", maxTones)
 	}
