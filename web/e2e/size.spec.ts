@@ -19,8 +19,9 @@ const before = {
   words: { 'new product': 203, editor: 138, review: 187, line: 339 },
   clicks: { surface: 8, level: 12, classifier: 12 },
 }
-/** The largest share of its sum before that each sum may have. */
-const bars = { controls: 0.6, words: 0.6, clicks: 0.8 }
+const sum = (counts: Record<string, number>) => Object.values(counts).reduce((a, b) => a + b, 0)
+/** The most that each sum may be. Version 0.6.0 had 82 controls, and five more are allowed. */
+const bars = { controls: 87, words: 0.6 * sum(before.words), clicks: 0.8 * sum(before.clicks) }
 
 /** The tests fill this in, and the last test reads it. */
 const now: Record<keyof typeof before, Record<string, number>> = {
@@ -163,7 +164,6 @@ test.describe(() => {
 })
 
 test('the sums stay below their bars', () => {
-  const sum = (counts: Record<string, number>) => Object.values(counts).reduce((a, b) => a + b, 0)
   const print = (name: string, old: number, present: number) => {
     const cells = [old, present, (present / old).toFixed(2)].map((it) => String(it).padStart(8))
     process.stdout.write(`${name.padEnd(24)}${cells.join('')}\n`)
@@ -175,6 +175,6 @@ test('the sums stay below their bars', () => {
     }
     print(`${figure}, sum`, sum(before[figure]), sum(now[figure]))
     expect.soft(Object.keys(now[figure]), 'measured').toEqual(Object.keys(before[figure]))
-    expect.soft(sum(now[figure]), figure).toBeLessThanOrEqual(bars[figure] * sum(before[figure]))
+    expect.soft(sum(now[figure]), figure).toBeLessThanOrEqual(bars[figure])
   }
 })
