@@ -16,6 +16,7 @@ from ._image import Array, describe
 from ._proto import inspection_pb2 as pb
 from ._proto import types_pb2 as types
 from ._verdict import NAMES, Verdict, from_answer
+from ._wire import Image
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -35,6 +36,7 @@ RESEND_BACKOFF = (0.2, 10.0)  # until a frame that was not recorded is sent agai
 FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot serve the camera
 QUICK_SEARCHES = 15  # for a holder; after these the database is probably away, and the search slows down
 SLOW_SEARCH_INTERVAL = 5.0
+MAX_BORROW = 0.01  # how long a frame may wait to be sent before the caller's buffer is copied
 NOTE_RESEND_INTERVAL = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
@@ -58,7 +60,7 @@ class UnknownRecipe(LookupError):
 class _Frame:
     """A frame from its capture until it is recorded."""
 
-    def __init__(self, header: pb.FrameHeader, image: bytes, taken: float, deadline: float) -> None:
+    def __init__(self, header: pb.FrameHeader, image: Image, taken: float, deadline: float) -> None:
         self.header, self.image, self.taken, self.deadline = header, image, taken, deadline
         self.attempt = 1  # deliveries that ended without an answer, plus one
         self.pause = RESEND_BACKOFF[0]  # after the next answer that was not recorded
@@ -78,10 +80,10 @@ def _in_doubt(welcome: pb.Welcome) -> bool:
     return welcome.HasField("holder") and not welcome.holder.confirmed
 
 
-def _inspect(channel: grpc.Channel) -> grpc.StreamStreamMultiCallable[pb.InspectRequest, pb.InspectResponse]:
+def _inspect(channel: grpc.Channel) -> grpc.StreamStreamMultiCallable[bytes, pb.InspectResponse]:
+    """The call that takes serialised InspectRequest messages."""
     return channel.stream_stream(
         "/assay.v1.InspectionService/Inspect",
-        request_serializer=pb.InspectRequest.SerializeToString,
         response_deserializer=pb.InspectResponse.FromString,
     )
 
@@ -232,10 +234,15 @@ class Camera:
                 terms = self._terms.get(recipe or self._hello.recipe)
                 budget = (terms.budget.ToNanoseconds() / 1e9 if terms else 0) or BUDGET
             header.seq = next(self._seq)
-            frame = _Frame(header, data, taken, captured + budget)
+            frame = _Frame(header, Image(data), taken, captured + budget)
+            if len(self._kept) >= self._max_kept:
+                frame.image.own()
             if self._changed.wait_for(lambda: len(self._kept) < self._max_kept, frame.deadline - time.monotonic()):
                 self._kept[header.seq] = frame
                 self._changed.notify_all()
+                # Sending copies the pixels anyway, so a frame that is sent at once needs no other copy.
+                self._changed.wait_for(lambda: frame.image.owned, min(MAX_BORROW, frame.deadline - time.monotonic()))
+                frame.image.own()
             else:
                 self._drop(frame, "DROP_NEWEST", f"{self._max_kept} earlier frames are not recorded yet")
         frame.decided.wait(max(0.0, frame.deadline - time.monotonic()))
@@ -320,7 +327,7 @@ class Camera:
         if frame.verdict is None:
             self._fall_back(frame, reason, why)
 
-    def _next(self, link: _Link) -> pb.InspectRequest | None:
+    def _next(self, link: _Link) -> bytes | None:
         """The next thing to send, or None: notes first, then the oldest frame whose part still waits, then the late
         ones."""
         now = time.monotonic()
@@ -332,7 +339,7 @@ class Camera:
                 report = getattr(note, key[0])
                 report.age.FromNanoseconds(max(1, int((now - taken) * 1e9)))
                 _stamp(report.sent, now)
-                return note
+                return note.SerializeToString()
         if link.left_for or not (link.searched or self._judges(link.welcome)):  # another node may take the frames
             return None
         ready = [f for f in self._kept.values() if not f.sent and f.not_before <= now] if link.credits else []
@@ -346,8 +353,8 @@ class Camera:
                 frame.header.budget.FromNanoseconds(int((left - min(MARGIN, left / 4)) * 1e9))
             else:  # the ejector has its verdict; the model's is still evidence, and gets the recipe's whole budget
                 frame.header.ClearField("budget")
-            request = pb.InspectRequest(frame=pb.Frame(header=frame.header, image=frame.image))
-            if (size := request.ByteSize()) > link.welcome.max_message_bytes:
+            request = frame.image.request(frame.header)
+            if (size := len(request)) > link.welcome.max_message_bytes:
                 self._drop(
                     frame, "TOO_LARGE", f"a frame of {size} bytes: the node takes {link.welcome.max_message_bytes}"
                 )
@@ -511,7 +518,7 @@ class Camera:
         _stamp(hello.hello.sent, time.monotonic())
         try:
             with self._channel(address) as channel:
-                for message in _inspect(channel)(iter([hello]), timeout=HELLO_TIMEOUT):
+                for message in _inspect(channel)(iter([hello.SerializeToString()]), timeout=HELLO_TIMEOUT):
                     welcome = message.welcome
                     if must_hold and welcome.node == own_node:
                         link.own_addresses.add(address)
@@ -524,10 +531,10 @@ class Camera:
             log.debug("%s: %s", address, e)
         return False
 
-    def _requests(self, link: _Link) -> Iterator[pb.InspectRequest]:
+    def _requests(self, link: _Link) -> Iterator[bytes]:
         hello = pb.InspectRequest(hello=self._hello)
         _stamp(hello.hello.sent, time.monotonic())
-        yield hello
+        yield hello.SerializeToString()
         while True:
             with self._changed:
                 while (message := self._next(link)) is None:  # gRPC may ask once more after the stream has ended

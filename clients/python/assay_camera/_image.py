@@ -32,22 +32,22 @@ class Array(Protocol):
     def __array_interface__(self) -> Any: ...
 
 
-def describe(image: ReadableBuffer | Array, pixels: str, size: tuple[int, int]) -> tuple[pb.FrameHeader, bytes]:
-    """Returns a header that says what the image is, and its bytes.
+def describe(image: ReadableBuffer | Array, pixels: str, size: tuple[int, int]) -> tuple[pb.FrameHeader, memoryview]:
+    """Returns a header that says what the image is, and a view of the caller's buffer.
 
     A file's format is told by its first bytes. What cannot be an image goes to the node all the same, which records it
     as UNDETERMINED with the reason: the part was there. ValueError: pixels is missing or unknown.
     """
     view = memoryview(cast("ReadableBuffer", image))
-    data = view.tobytes()  # a copy: the caller may use its buffer again
     if not pixels:
         if view.ndim > 1:
             raise ValueError(f"an array of {view.shape} is raw pixels: name their order, such as pixels='BGR8'")
-        if data.startswith(b"\xff\xd8\xff"):
-            return pb.FrameHeader(format=types.IMAGE_FORMAT_JPEG), data
-        if data.startswith(b"\x89PNG\r\n\x1a\n"):
-            return pb.FrameHeader(format=types.IMAGE_FORMAT_PNG), data
-        return pb.FrameHeader(), data
+        start = view[:8].tobytes() if view.ndim else b""
+        if start.startswith(b"\xff\xd8\xff"):
+            return pb.FrameHeader(format=types.IMAGE_FORMAT_JPEG), view
+        if start.startswith(b"\x89PNG\r\n\x1a\n"):
+            return pb.FrameHeader(format=types.IMAGE_FORMAT_PNG), view
+        return pb.FrameHeader(), view
     if pixels not in PIXELS:
         raise ValueError(f"pixels={pixels!r} is not taken: use {', '.join(PIXELS)}")
     code, depth = PIXELS[pixels]
@@ -58,4 +58,4 @@ def describe(image: ReadableBuffer | Array, pixels: str, size: tuple[int, int]) 
     header = pb.FrameHeader(
         format=types.IMAGE_FORMAT_RAW, pixel_format=code, width=width, height=height, stride=width * depth
     )
-    return header, data
+    return header, view
