@@ -6421,6 +6421,128 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Import model
+  /v1/models/{name}/optimize:
+    post:
+      tags:
+        - Models
+      description: Tries bfloat16 and an int8 graph on the collections of the products that use a model. The candidates that pass the comparison become a new model version, which is saved in a draft. Returns FAILED_PRECONDITION if this node lacks OpenVINO, if no recipe uses the model, if there are too few images, or if the model is being optimised already.
+      operationId: optimizeModel
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/OptimizeModelRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Optimization'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Optimize model
+  /v1/models/{name}/optimization:
+    get:
+      tags:
+        - Models
+      description: Returns the running or the latest optimisation of a model on this node. The response is empty if there has been none since the node started.
+      operationId: getOptimization
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Optimization'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get optimization
+  /v1/models/{name}/optimization/cancel:
+    post:
+      tags:
+        - Models
+      description: Stops the optimisation of a model on this node. It does nothing if none is running.
+      operationId: cancelOptimization
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CancelOptimizationRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CancelOptimizationResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Cancel optimization
   /v1/recipes/check:
     post:
       tags:
@@ -10552,6 +10674,12 @@ components:
           description: The time after which the camera returns to its recipe's settings, at most 10 minutes. Zero ends the trial.
           example: 1.5s
       description: Temporary camera settings. They let a user take test images before putting the settings into production with a recipe.
+    CancelOptimizationRequest:
+      type: object
+      properties: {}
+    CancelOptimizationResponse:
+      type: object
+      properties: {}
     CancelReplayRequest:
       type: object
       properties:
@@ -11622,6 +11750,24 @@ components:
         - goodDecisions
         - badDecisions
         - mistakes
+    ComparedRecipe:
+      type: object
+      properties:
+        recipe:
+          type: string
+        bad:
+          type: integer
+          description: The number of bad images that the float graph stops.
+          format: int32
+        good:
+          type: integer
+          description: The number of good images that the float graph passes.
+          format: int32
+      description: The images on which the candidates were compared under one recipe. None of them calibrated the int8 graph.
+      required:
+        - recipe
+        - bad
+        - good
     ConfirmTakeoverRequest:
       type: object
       properties: {}
@@ -16237,6 +16383,117 @@ components:
         - camera
         - sensor
         - calibration
+    Optimization:
+      type: object
+      properties:
+        base:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: The version that is optimised.
+          nullable: true
+        running:
+          type: boolean
+        progress:
+          type: number
+          description: The fraction of the work that is done, from 0 to 1.
+          format: double
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Why an optimisation has failed. Only GetOptimization sets it.
+          nullable: true
+        floatTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The median CPU time of the float graph for one input, on one thread.
+          example: 1.5s
+          nullable: true
+        candidates:
+          type: array
+          items:
+            $ref: '#/components/schemas/OptimizationCandidate'
+        recipes:
+          type: array
+          items:
+            $ref: '#/components/schemas/ComparedRecipe'
+          description: The recipes under which the candidates were compared with the float graph.
+        calibrationImages:
+          type: integer
+          description: The number of images that calibrated the int8 graph.
+          format: int32
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: The new version, and the id of the draft that activates it. Both are absent if every candidate was dropped.
+          nullable: true
+        draft:
+          type: string
+        notes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: What the requester should know, such as the images that could not be used.
+      description: The progress or the outcome of an optimisation.
+      required:
+        - base
+        - running
+        - progress
+        - problem
+        - floatTime
+        - candidates
+        - recipes
+        - calibrationImages
+        - model
+        - draft
+        - notes
+    OptimizationCandidate:
+      type: object
+      properties:
+        variant:
+          type: string
+          description: The variant's name in the manifest.
+        precision:
+          type: string
+          description: bfloat16 or int8.
+        dropped:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: Why the candidate was dropped. It is absent if the candidate is in the new version.
+          nullable: true
+        time:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: Like Optimization.float_time. It is absent if the candidate was dropped before it ran.
+          example: 1.5s
+          nullable: true
+        largestChange:
+          type: number
+          description: The largest change of a defect's score, from 0 to 1.
+          format: double
+        scores:
+          type: integer
+          description: The number of scores that were compared.
+          format: int32
+      description: A graph that was tried.
+      required:
+        - variant
+        - precision
+        - dropped
+        - time
+        - largestChange
+        - scores
+    OptimizeModelRequest:
+      type: object
+      properties:
+        version:
+          type: string
+          description: 'Empty: the active version.'
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        background:
+          type: boolean
+          description: Return at once, and go on after a disconnect. GetOptimization then reports the progress and the outcome.
     Part:
       type: object
       properties:

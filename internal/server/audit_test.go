@@ -157,7 +157,7 @@ var auditedRoutes = map[string][]string{
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
 		"PushModel",
-		"TeachCollection",
+		"TeachCollection", "OptimizeModel", "OptimizeModelOnFiles",
 		"POST /v1/collections/{recipe}/teach",
 		"PUT /v1/models/{name}/versions/{version}",
 	},
@@ -239,6 +239,7 @@ var unauditedRoutes = map[string][]string{
 	},
 	"it holds for minutes at most, and decides nothing": {
 		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction", "ReportExpiry", "CancelTeaching",
+		"CancelOptimization",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand", "ForwardIo"},
 	"a study keeps each sample, with its author": {"AddStudySample"},

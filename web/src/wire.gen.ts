@@ -2354,6 +2354,66 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/models/{name}/optimize": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Optimize model
+         * @description Tries bfloat16 and an int8 graph on the collections of the products that use a model. The candidates that pass the comparison become a new model version, which is saved in a draft. Returns FAILED_PRECONDITION if this node lacks OpenVINO, if no recipe uses the model, if there are too few images, or if the model is being optimised already.
+         */
+        post: operations["optimizeModel"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/{name}/optimization": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get optimization
+         * @description Returns the running or the latest optimisation of a model on this node. The response is empty if there has been none since the node started.
+         */
+        get: operations["getOptimization"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/{name}/optimization/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel optimization
+         * @description Stops the optimisation of a model on this node. It does nothing if none is running.
+         */
+        post: operations["cancelOptimization"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes/check": {
         parameters: {
             query?: never;
@@ -4341,6 +4401,8 @@ export interface components {
              */
             duration?: string;
         };
+        CancelOptimizationRequest: Record<string, never>;
+        CancelOptimizationResponse: Record<string, never>;
         CancelReplayRequest: {
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
@@ -4930,6 +4992,20 @@ export interface components {
             badDecisions: number;
             /** @description The mistakes on all labelled images, whatever their source. */
             mistakes: components["schemas"]["Mistakes"] | null;
+        };
+        /** @description The images on which the candidates were compared under one recipe. None of them calibrated the int8 graph. */
+        ComparedRecipe: {
+            recipe: string;
+            /**
+             * Format: int32
+             * @description The number of bad images that the float graph stops.
+             */
+            bad: number;
+            /**
+             * Format: int32
+             * @description The number of good images that the float graph passes.
+             */
+            good: number;
         };
         ConfirmTakeoverRequest: Record<string, never>;
         ConfirmTakeoverResponse: {
@@ -7389,6 +7465,69 @@ export interface components {
             sensor: string;
             /** Format: int32 */
             calibration: number;
+        };
+        /** @description The progress or the outcome of an optimisation. */
+        Optimization: {
+            /** @description The version that is optimised. */
+            base: components["schemas"]["ModelRef"] | null;
+            running: boolean;
+            /**
+             * Format: double
+             * @description The fraction of the work that is done, from 0 to 1.
+             */
+            progress: number;
+            /** @description Why an optimisation has failed. Only GetOptimization sets it. */
+            problem: components["schemas"]["Problem"] | null;
+            /**
+             * @description The median CPU time of the float graph for one input, on one thread.
+             * @example 1.5s
+             */
+            floatTime: string | null;
+            candidates: components["schemas"]["OptimizationCandidate"][];
+            /** @description The recipes under which the candidates were compared with the float graph. */
+            recipes: components["schemas"]["ComparedRecipe"][];
+            /**
+             * Format: int32
+             * @description The number of images that calibrated the int8 graph.
+             */
+            calibrationImages: number;
+            /** @description The new version, and the id of the draft that activates it. Both are absent if every candidate was dropped. */
+            model: components["schemas"]["ModelRef"] | null;
+            draft: string;
+            /** @description What the requester should know, such as the images that could not be used. */
+            notes: components["schemas"]["Problem"][];
+        };
+        /** @description A graph that was tried. */
+        OptimizationCandidate: {
+            /** @description The variant's name in the manifest. */
+            variant: string;
+            /** @description bfloat16 or int8. */
+            precision: string;
+            /** @description Why the candidate was dropped. It is absent if the candidate is in the new version. */
+            dropped: components["schemas"]["Problem"] | null;
+            /**
+             * @description Like Optimization.float_time. It is absent if the candidate was dropped before it ran.
+             * @example 1.5s
+             */
+            time: string | null;
+            /**
+             * Format: double
+             * @description The largest change of a defect's score, from 0 to 1.
+             */
+            largestChange: number;
+            /**
+             * Format: int32
+             * @description The number of scores that were compared.
+             */
+            scores: number;
+        };
+        OptimizeModelRequest: {
+            /** @description Empty: the active version. */
+            version?: string;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            /** @description Return at once, and go on after a disconnect. GetOptimization then reports the progress and the outcome. */
+            background?: boolean;
         };
         Part: {
             /** @description Identifies this inspection of the part. It equals the result id of the first frame. */
@@ -10767,6 +10906,8 @@ export type CameraNumber = components['schemas']['CameraNumber'];
 export type CameraPreview = components['schemas']['CameraPreview'];
 export type CameraSettings = components['schemas']['CameraSettings'];
 export type CameraTrial = components['schemas']['CameraTrial'];
+export type CancelOptimizationRequest = components['schemas']['CancelOptimizationRequest'];
+export type CancelOptimizationResponse = components['schemas']['CancelOptimizationResponse'];
 export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
 export type CancelTeachingRequest = components['schemas']['CancelTeachingRequest'];
@@ -10806,6 +10947,7 @@ export type CollectImagesRequest = components['schemas']['CollectImagesRequest']
 export type CollectImagesResponse = components['schemas']['CollectImagesResponse'];
 export type CollectionImage = components['schemas']['CollectionImage'];
 export type CollectionSummary = components['schemas']['CollectionSummary'];
+export type ComparedRecipe = components['schemas']['ComparedRecipe'];
 export type ConfirmTakeoverRequest = components['schemas']['ConfirmTakeoverRequest'];
 export type ConfirmTakeoverResponse = components['schemas']['ConfirmTakeoverResponse'];
 export type ConfirmToolsRequest = components['schemas']['ConfirmToolsRequest'];
@@ -11008,6 +11150,9 @@ export type ObjectRule = components['schemas']['ObjectRule'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Optics = components['schemas']['Optics'];
+export type Optimization = components['schemas']['Optimization'];
+export type OptimizationCandidate = components['schemas']['OptimizationCandidate'];
+export type OptimizeModelRequest = components['schemas']['OptimizeModelRequest'];
 export type Part = components['schemas']['Part'];
 export type PartBox = components['schemas']['PartBox'];
 export type PartCause = components['schemas']['PartCause'];
@@ -16247,6 +16392,105 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ImportModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    optimizeModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["OptimizeModelRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Optimization"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getOptimization: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Optimization"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    cancelOptimization: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CancelOptimizationRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CancelOptimizationResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -84,6 +84,8 @@ var fixedSizeRoutes = []string{
 	// These routes can take a long time, but do the slow work outside any transaction. They have their own tests.
 	"/assay.v1.ModelService/ProfileModel",
 	"/assay.v1.ProductService/CancelTeaching",
+	"/assay.v1.OptimizationService/OptimizeModel", "/assay.v1.OptimizationService/OptimizeModelOnFiles",
+	"/assay.v1.OptimizationService/CancelOptimization",
 	"POST /v1/recipes/check", "POST /v1/try", "POST /v1/models/golden", "POST /v1/images/png",
 	"POST /v1/part-box",
 	"/assay.v1.CollectionService/ProposeRecipe", "POST /v1/collections/{recipe}/first-recipe",

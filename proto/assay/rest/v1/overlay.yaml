@@ -188,7 +188,7 @@ tags:
     description: >-
       A recipe holds a product's settings: model, thresholds and regions.
   - name: Models
-    services: [ModelService, AddonService]
+    services: [ModelService, OptimizationService, AddonService]
     description: The model repository.
   - name: Trials
     description: For editing a recipe. Nothing here changes what judges on the line.
