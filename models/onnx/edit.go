@@ -152,22 +152,13 @@ type unsharer struct {
 
 // collect notes the int8 constants, whether they are initialisers or Constant nodes.
 func (u *unsharer) collect(f field) ([]byte, error) {
-	note := func(name string, tensor []byte) error {
-		return forEachField(tensor, func(f field) error {
-			if f.number == tensorDataTypeField && elementType(f.value) == "int8" {
-				u.tensors[name] = tensor
-			}
-			return nil
-		})
-	}
-	switch {
-	case f.number == graphInitializerField:
-		return nil, note(stringField(f.body, tensorNameField), f.body)
-	case f.number == graphNodeField && stringField(f.body, nodeOpTypeField) == "Constant":
-		value := stringField([]byte(stringField(f.body, nodeAttributeField)), attributeTensorField)
-		return nil, note(stringField(f.body, nodeOutputField), []byte(value))
-	}
-	return nil, nil
+	name, tensor := constantOf(f)
+	return nil, forEachField(tensor, func(f field) error {
+		if f.number == tensorDataTypeField && elementType(f.value) == "int8" {
+			u.tensors[name] = tensor
+		}
+		return nil
+	})
 }
 
 func (u *unsharer) edit(f field) ([]byte, error) {
