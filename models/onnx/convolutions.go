@@ -9,12 +9,13 @@ import (
 type Convolution struct {
 	// Input and Output are the names of its tensors.
 	Input, Output string
-	// Weights has the output channels as its first axis. Floats is nil unless the weights are float32 constants.
+	// Weights has the name under which the node reads them, and the output channels as its first axis. Floats is nil
+	// unless the weights are float32 constants.
 	Weights Weight
 	// Following is the largest number of convolutions on a path from this node to an output. It is 0 for a last layer.
 	Following int
-	// Shortcuts lists the outputs of the Add nodes that also read Input, if Input comes from a Relu. Those are the skip
-	// connections of a residual network.
+	// Shortcuts lists the outputs of the later Add nodes that also read Input, if Input comes from a Relu. Those are the
+	// skip connections of a residual network.
 	Shortcuts []string
 }
 
@@ -41,10 +42,11 @@ func Convolutions(file []byte, m *Model) (all []Convolution) {
 		for _, name := range n.inputs {
 			readers[name] = append(readers[name], n)
 		}
-		if n.op != "Conv" {
+		if n.op != "Conv" || len(n.inputs) < 2 {
 			continue
 		}
 		w := floatTensor(tensors[m.before(n.input(1), "Identity")])
+		w.Name = n.input(1)
 		source := m.nodes[m.before(n.input(0), "Transpose", "Reshape")]
 		if isMean := source != nil && source.op == "Softmax" && len(w.Shape) > 0 && w.Shape[0] == 1; !isMean {
 			learned[n] = w
@@ -57,7 +59,7 @@ func Convolutions(file []byte, m *Model) (all []Convolution) {
 	for _, n := range nodes {
 		if w, ok := learned[n]; ok {
 			c := Convolution{Input: n.input(0), Output: n.outputs[0], Weights: w, Following: depths.following(n)}
-			c.Shortcuts = m.shortcuts(c.Input, readers[c.Input])
+			c.Shortcuts = m.shortcuts(c.Input, readers[c.Input][slices.Index(readers[c.Input], n):])
 			all = append(all, c)
 		}
 	}
