@@ -12,7 +12,7 @@ import (
 
 func cpuAndCard(card inspection.DeviceState) []inspection.DeviceStatus {
 	return []inspection.DeviceStatus{
-		{Device: inspection.Device{ID: "cpu"}, State: inspection.DeviceReady},
+		{Device: inspection.Device{ID: "cpu", OpenVINO: true, BFloat16: true}, State: inspection.DeviceReady},
 		{Device: inspection.Device{ID: "cuda:0"}, State: card},
 	}
 }

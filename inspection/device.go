@@ -2,16 +2,19 @@ package inspection
 
 import "time"
 
-// Device is a CPU or GPU, accessed through one ONNX Runtime execution provider. A GPU that two providers support
-// appears as two Devices.
+// Device is a CPU or GPU, accessed through one provider. A GPU that two providers support appears as two Devices.
 type Device struct {
 	// ID names the device in settings, metrics and results: cpu, cuda:0, webgpu:1, openvino:GPU.
 	ID       string
 	Provider string // cpu, cuda, webgpu or openvino
 	Name     string // as the driver reports it, such as "NVIDIA RTX A2000"
-	Driver   string // the driver's name and version; empty for the CPU
+	Driver   string // the driver's name and version; for the CPU, OpenVINO's version or empty
 	// Software is true for an adapter that emulates a GPU on the processor, such as lavapipe.
 	Software bool
+	// OpenVINO is true for the CPU of a node that has OpenVINO, which is a second way to use the same cores.
+	OpenVINO bool
+	// BFloat16 is true if OpenVINO is, and the processor has instructions for bfloat16.
+	BFloat16 bool
 	// Problem says in one line why the device cannot be used, and what to install. It is empty for a usable device.
 	Problem string
 }

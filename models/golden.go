@@ -82,15 +82,11 @@ const (
 func (m Manifest) Files() []string {
 	names := []string{GraphFile, ManifestFile}
 	for _, v := range m.Variants {
-		names = append(names, v.File)
-	}
-	for _, p := range m.Golden.Images {
-		for _, name := range []string{p.Image, p.Reference, p.Heatmap.File} {
-			if name != "" && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+		if !slices.Contains(names, v.File) {
+			names = append(names, v.File)
 		}
 	}
+	names = append(names, m.goldenFiles()...)
 	for _, im := range m.Training.Images {
 		if !slices.Contains(names, im.File) {
 			names = append(names, im.File)
@@ -99,19 +95,35 @@ func (m Manifest) Files() []string {
 	return names
 }
 
-func (d *manifestParser) validateGolden(m *Manifest) {
-	g := &m.Golden
-	if !d.isSet("golden") {
+// goldenFiles returns the paths of the files in the golden sets of the version and its variants, without duplicates.
+func (m Manifest) goldenFiles() (names []string) {
+	images := m.Golden.Images
+	for _, v := range m.Variants {
+		images = slices.Concat(images, v.Golden.Images)
+	}
+	for _, p := range images {
+		for _, name := range []string{p.Image, p.Reference, p.Heatmap.File} {
+			if name != "" && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// validateGolden validates the set g, which is the version's or a variant's, and applies its defaults.
+func (d *manifestParser) validateGolden(field string, m *Manifest, g *Golden) {
+	if !d.isSet(field) {
 		return
 	}
-	d.validateTolerance(&g.Tolerance)
+	d.validateTolerance(field+".tolerance", &g.Tolerance)
 	least := m.Output.ScoreFloor + g.Tolerance.Score
 	switch {
-	case !d.isSet("golden.report_at"):
+	case !d.isSet(field + ".report_at"):
 		g.ReportAt = least
 	case !(g.ReportAt >= least && g.ReportAt < 1):
 		d.errorf(
-			"golden.report_at",
+			field+".report_at",
 			"%v: want at least %v (output.score_floor and the score's tolerance together), "+
 				"so that every expected detection is decoded, and less than 1",
 			g.ReportAt,
@@ -119,14 +131,14 @@ func (d *manifestParser) validateGolden(m *Manifest) {
 		)
 	}
 	if n := len(g.Images); n < 1 || n > MaxGoldenImages {
-		d.errorf("golden.images", "%d images: list 1 to %d, or leave golden out", n, MaxGoldenImages)
+		d.errorf(field+".images", "%d images: list 1 to %d, or leave golden out", n, MaxGoldenImages)
 	}
 	for i := range g.Images {
-		d.validateGoldenImage(fmt.Sprintf("golden.images[%d]", i), m, g.Images[i])
+		d.validateGoldenImage(fmt.Sprintf("%s.images[%d]", field, i), m, g.ReportAt, g.Images[i])
 	}
 }
 
-func (d *manifestParser) validateTolerance(t *Tolerance) {
+func (d *manifestParser) validateTolerance(section string, t *Tolerance) {
 	for _, v := range []struct {
 		field    string
 		value    *float64
@@ -147,7 +159,7 @@ func (d *manifestParser) validateTolerance(t *Tolerance) {
 			return v > 0 && finite(v)
 		}, "above 0"},
 	} {
-		field := "golden.tolerance." + v.field
+		field := section + "." + v.field
 		if !d.isSet(field) {
 			*v.value = v.fallback
 		}
@@ -157,7 +169,7 @@ func (d *manifestParser) validateTolerance(t *Tolerance) {
 	}
 }
 
-func (d *manifestParser) validateGoldenImage(field string, m *Manifest, p GoldenImage) {
+func (d *manifestParser) validateGoldenImage(field string, m *Manifest, reportAt float64, p GoldenImage) {
 	d.validateGoldenFile(field+".image", p.Image, ".png", ".jpg", ".jpeg")
 	switch {
 	case slices.ContainsFunc(m.Inputs, Input.NeedsReference):
@@ -169,7 +181,7 @@ func (d *manifestParser) validateGoldenImage(field string, m *Manifest, p Golden
 		d.errorf(field+".expect", "required: list what the model finds, or write [] where it finds nothing")
 	}
 	for i, c := range p.Expect {
-		d.validateGoldenCandidate(fmt.Sprintf("%s.expect[%d]", field, i), m, c)
+		d.validateGoldenCandidate(fmt.Sprintf("%s.expect[%d]", field, i), m, reportAt, c)
 	}
 	if h := p.Heatmap; d.isSet(field + ".heatmap") {
 		d.validateGoldenFile(field+".heatmap.file", h.File, ".png")
@@ -179,12 +191,12 @@ func (d *manifestParser) validateGoldenImage(field string, m *Manifest, p Golden
 	}
 }
 
-func (d *manifestParser) validateGoldenCandidate(field string, m *Manifest, c GoldenCandidate) {
+func (d *manifestParser) validateGoldenCandidate(field string, m *Manifest, reportAt float64, c GoldenCandidate) {
 	if !slices.Contains(m.Labels, c.Class) {
 		d.errorf(field+".class", "%.40q: want one of labels", c.Class)
 	}
-	if !(c.Score >= m.Golden.ReportAt && c.Score <= 1) {
-		d.errorf(field+".score", "%v: want a score from golden.report_at, %v, to 1", c.Score, m.Golden.ReportAt)
+	if !(c.Score >= reportAt && c.Score <= 1) {
+		d.errorf(field+".score", "%v: want a score from golden.report_at, %v, to 1", c.Score, reportAt)
 	}
 	notFinite := func(v float64) bool { return !finite(v) }
 	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, notFinite) || c.Box[0] >= c.Box[2] || c.Box[1] >= c.Box[3] {

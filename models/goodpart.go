@@ -75,6 +75,19 @@ func (m Manifest) CanProveVariants() bool {
 	return false
 }
 
+// CanProveVariant is like CanProveVariants for one variant. A variant with a golden set of its own has been compared
+// with the main graph, so that set needs only some defect. Without one, a blind graph would reproduce its own results.
+func (m Manifest) CanProveVariant(name string) bool {
+	v, _ := m.Variant(name)
+	if len(v.Golden.Images) == 0 {
+		return m.CanProveVariants()
+	}
+	isDefect := func(c GoldenCandidate) bool { return !IsGoodLabel(c.Class) }
+	return slices.ContainsFunc(v.Golden.Images, func(image GoldenImage) bool {
+		return slices.ContainsFunc(image.Expect, isDefect)
+	})
+}
+
 // hasImageWithout reports whether the class stays below provingScore in at least one image.
 func (g Golden) hasImageWithout(class string) bool {
 	isFound := func(c GoldenCandidate) bool { return c.Class == class && c.Score >= provingScore }

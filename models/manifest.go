@@ -51,27 +51,6 @@ type Manifest struct {
 	Training Training `yaml:"training"`
 }
 
-// DefaultVariant is the variant name of a version's main graph, GraphFile.
-const DefaultVariant = "default"
-
-// Variant is an alternative graph for a model version, such as an int8 graph, with the same inputs and outputs. A node
-// measures the speed of the variants to choose between them.
-type Variant struct {
-	// The variant's name, made of a-z, 0-9, _ and -. The graph in `model.onnx` is named `default`. Required.
-	Name string `yaml:"name"`
-	// The graph's file, beside `model.onnx`, such as `model.int8.onnx`. Required.
-	File string `yaml:"file"`
-}
-
-// VariantNames returns the names of all graphs of the version, the default first.
-func (m Manifest) VariantNames() []string {
-	names := []string{DefaultVariant}
-	for _, v := range m.Variants {
-		names = append(names, v.Name)
-	}
-	return names
-}
-
 // Task is what a model does.
 type Task string
 

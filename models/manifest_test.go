@@ -140,7 +140,7 @@ variants: [{name: int8, file: model.int8.onnx}, {name: fp-16_b, file: half.onnx}
 		MadeFor:    MadeFor{MinContrast: 90, MaxDifference: 0.2, MinSimilarity: 0.4},
 		Lighting:   Lighting{Brightness: []float64{90, 110}, RedToBlue: []float64{0.9, 1}},
 		BatchSizes: []int{1, 4},
-		Variants:   []Variant{{"int8", "model.int8.onnx"}, {"fp-16_b", "half.onnx"}},
+		Variants:   []Variant{{Name: "int8", File: "model.int8.onnx"}, {Name: "fp-16_b", File: "half.onnx"}},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
@@ -344,6 +344,9 @@ func TestParseManifestErrors(t *testing.T) {
 		},
 		{"variant without file", "labels:", "variants: [{name: a}]\nlabels:", `variants[0].file: "": want the name of a graph`},
 		{"variant elsewhere", "labels:", "variants: [{name: a, file: ../b/model.onnx}]\nlabels:", `variants[0].file: "../b/model.onnx"`},
+		{"variant's runtime", "labels:", "variants: [{name: a, file: a.onnx, runtime: tvm}]\nlabels:", "variants[0].runtime: "},
+		{"variant's precision", "labels:", "variants: [{name: a, file: a.onnx, precision: int4}]\nlabels:", "variants[0].precision: "},
+		{"bfloat16 elsewhere", "labels:", "variants: [{name: a, file: a.onnx, precision: bfloat16}]\nlabels:", "add runtime: openvino"},
 		{"variant is the graph", "labels:", "variants: [{name: a, file: model.onnx}]\nlabels:", "variants[0].file: model.onnx is listed already"},
 		{
 			"variants share a file", "labels:", "variants: [{name: a, file: a.onnx}, {name: b, file: a.onnx}]\nlabels:",

@@ -79,6 +79,11 @@ func (m *Model) recognize() (_ identity, known bool) {
 func (m *Model) identify() (identity, error) {
 	var files []file
 	settings := fmt.Append(nil, m.Manifest.BatchSizes, m.Manifest.VariantNames(), m.Manifest.Constants)
+	for _, v := range m.Manifest.Variants {
+		if v.Runtime == OpenVINO {
+			settings = fmt.Appendln(settings, v.Name, v.File, v.Runtime, v.Precision)
+		}
+	}
 	for _, in := range m.Manifest.Inputs {
 		settings = fmt.Appendln(settings, in.Name, in.Type, in.Width, in.Height, in.Channels())
 	}
@@ -132,18 +137,12 @@ func (m *Model) Graph() ([]byte, error) { return m.VariantGraph(DefaultVariant) 
 // the returned bytes. The error wraps inspection.ErrInvalid if there is no such variant, or if the version's files no
 // longer match its digest.
 func (m *Model) VariantGraph(variant string) ([]byte, error) {
-	want := GraphFile
-	if variant != "" && variant != DefaultVariant {
-		i := slices.IndexFunc(m.Manifest.Variants, func(v Variant) bool {
-			return v.Name == variant
-		})
-		if i < 0 {
-			return nil, fmt.Errorf("%w: model %s@%s has no variant %q; it has %s", inspection.ErrInvalid, m.Ref.Name,
-				m.Ref.Version, variant, strings.Join(m.Manifest.VariantNames(), ", "))
-		}
-		want = m.Manifest.Variants[i].File
+	v, ok := m.Manifest.Variant(variant)
+	if !ok {
+		return nil, fmt.Errorf("%w: model %s@%s has no variant %q; it has %s", inspection.ErrInvalid, m.Ref.Name,
+			m.Ref.Version, variant, strings.Join(m.Manifest.VariantNames(), ", "))
 	}
-	return m.File(want)
+	return m.File(v.File)
 }
 
 // File reads one of the files listed by Manifest.Files, after verifying the version's digest. The caller owns the
@@ -167,13 +166,9 @@ func (m *Model) File(name string) ([]byte, error) {
 	return files[name], err
 }
 
-// GoldenFiles reads and verifies the files of the golden set, keyed by path.
+// GoldenFiles reads and verifies the files of all golden sets, keyed by path.
 func (m *Model) GoldenFiles() (map[string][]byte, error) {
-	var names []string
-	for _, p := range m.Manifest.Golden.Images {
-		names = append(names, p.Image, p.Reference, p.Heatmap.File)
-	}
-	return m.checkedFiles(slices.DeleteFunc(names, func(name string) bool { return name == "" })...)
+	return m.checkedFiles(m.Manifest.goldenFiles()...)
 }
 
 // checkedFiles reads the named files, and fails if they are not those from which the version's digest was computed.

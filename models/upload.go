@@ -32,9 +32,10 @@ type Upload struct {
 	release       func() // release frees this upload's slot in the Store.uploads semaphore. It is nil after Close.
 }
 
-// maxFiles is the maximum number of files in one upload. Each self-test (golden) image may need three files, and each
-// training image needs one. The other 16 are for the manifest and the graphs.
-const maxFiles = 3*MaxGoldenImages + MaxTrainingImages + 16
+// maxFiles is the maximum number of files in one upload. Each self-test (golden) image may need three files, in the
+// version's set and in those of two variants. Each training image needs one. The other 16 are for the manifest and the
+// graphs.
+const maxFiles = 3*3*MaxGoldenImages + MaxTrainingImages + 16
 
 // incomingFile is the file that is being received.
 type incomingFile struct {

@@ -51,8 +51,8 @@ func (d *manifestParser) validate(m *Manifest) {
 	d.validateMadeFor(m)
 	d.validateLighting(m.Lighting)
 	d.validateBatches(m)
-	d.validateVariants(m.Variants)
-	d.validateGolden(m)
+	d.validateVariants(m)
+	d.validateGolden("golden", m, &m.Golden)
 }
 
 func (d *manifestParser) validateMadeFor(m *Manifest) {
@@ -303,33 +303,6 @@ func (d *manifestParser) validateBatches(m *Manifest) {
 				n, maxBatch)
 		}
 		before = n
-	}
-}
-
-func (d *manifestParser) validateVariants(vs []Variant) {
-	if d.isSet("variants") && len(vs) == 0 {
-		d.errorf("variants", "empty: list the other graphs, or leave it out for none")
-	}
-	names := []string{DefaultVariant}
-	files := []string{GraphFile}
-	for i, v := range vs {
-		field := fmt.Sprintf("variants[%d]", i)
-		switch {
-		case !validName(v.Name):
-			d.errorf(field+".name", "%.40q: use a-z, 0-9, _ and -, and begin with a letter or digit", v.Name)
-		case slices.Contains(names, v.Name):
-			d.errorf(field+".name", "%q is taken: %s is %q, and each other graph needs a name of its own",
-				v.Name, GraphFile, DefaultVariant)
-		}
-		switch {
-		case !strings.HasSuffix(v.File, ".onnx") || strings.ContainsAny(v.File, `/\`) || strings.HasPrefix(v.File, "."):
-			d.errorf(field+".file", "%.40q: want the name of a graph beside %s, such as model.int8.onnx",
-				v.File, GraphFile)
-		case slices.Contains(files, v.File):
-			d.errorf(field+".file", "%s is listed already: name another graph, or remove this", v.File)
-		}
-		names = append(names, v.Name)
-		files = append(files, v.File)
 	}
 }
 

@@ -14,6 +14,8 @@ func FromDevices(devices []inspection.DeviceStatus) []*assayv1.Device {
 			Name:     d.Name,
 			Driver:   d.Driver,
 			Software: d.Software,
+			Openvino: d.OpenVINO,
+			Bfloat16: d.BFloat16,
 			State:    validOrZero(assayv1.DeviceState(d.State), assayv1.DeviceState_name),
 			Since:    FromTime(d.Since),
 			Message:  d.Message,

@@ -12466,7 +12466,7 @@ components:
           description: As the driver reports it, such as "NVIDIA RTX A2000".
         driver:
           type: string
-          description: The driver's name and version; empty for the CPU.
+          description: The driver's name and version. For the CPU it is OpenVINO's version, or empty.
         software:
           type: boolean
           description: True if the device is a GPU that is emulated in software.
@@ -12480,7 +12480,13 @@ components:
         message:
           type: string
           description: Explains why the device is not ready, and what to do about it.
-      description: A CPU or GPU on which a node can run models, through one ONNX Runtime execution provider.
+        openvino:
+          type: boolean
+          description: True for the CPU of a node that has OpenVINO, which `assayd runtime install openvino` installs.
+        bfloat16:
+          type: boolean
+          description: True if `openvino` is, and the processor has instructions for bfloat16.
+      description: A CPU or GPU on which a node can run models, through one provider.
       required:
         - id
         - provider
@@ -12490,6 +12496,8 @@ components:
         - state
         - since
         - message
+        - openvino
+        - bfloat16
     DeviceState:
       description: |-
         Whether a device can run models. The node uses only devices that are READY.

@@ -5366,7 +5366,7 @@ export interface components {
                 [key: string]: number;
             };
         };
-        /** @description A CPU or GPU on which a node can run models, through one ONNX Runtime execution provider. */
+        /** @description A CPU or GPU on which a node can run models, through one provider. */
         Device: {
             /** @description The name of the device in settings, metrics and results, such as cpu, cuda:0, webgpu:1 or openvino:GPU. */
             id: string;
@@ -5374,7 +5374,7 @@ export interface components {
             provider: string;
             /** @description As the driver reports it, such as "NVIDIA RTX A2000". */
             name: string;
-            /** @description The driver's name and version; empty for the CPU. */
+            /** @description The driver's name and version. For the CPU it is OpenVINO's version, or empty. */
             driver: string;
             /** @description True if the device is a GPU that is emulated in software. */
             software: boolean;
@@ -5386,6 +5386,10 @@ export interface components {
             since: string | null;
             /** @description Explains why the device is not ready, and what to do about it. */
             message: string;
+            /** @description True for the CPU of a node that has OpenVINO, which `assayd runtime install openvino` installs. */
+            openvino: boolean;
+            /** @description True if `openvino` is, and the processor has instructions for bfloat16. */
+            bfloat16: boolean;
         };
         /**
          * @description Whether a device can run models. The node uses only devices that are READY.

@@ -81,7 +81,7 @@ func (DeviceState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_devices_proto_rawDescGZIP(), []int{0}
 }
 
-// A CPU or GPU on which a node can run models, through one ONNX Runtime execution provider.
+// A CPU or GPU on which a node can run models, through one provider.
 type Device struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the device in settings, metrics and results, such as cpu, cuda:0, webgpu:1 or openvino:GPU.
@@ -90,7 +90,7 @@ type Device struct {
 	Provider string `protobuf:"bytes,2,opt,name=provider,proto3" json:"provider,omitempty"`
 	// As the driver reports it, such as "NVIDIA RTX A2000".
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// The driver's name and version; empty for the CPU.
+	// The driver's name and version. For the CPU it is OpenVINO's version, or empty.
 	Driver string `protobuf:"bytes,4,opt,name=driver,proto3" json:"driver,omitempty"`
 	// True if the device is a GPU that is emulated in software.
 	Software bool        `protobuf:"varint,5,opt,name=software,proto3" json:"software,omitempty"`
@@ -98,7 +98,11 @@ type Device struct {
 	// When it entered that state.
 	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	// Explains why the device is not ready, and what to do about it.
-	Message       string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`
+	Message string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`
+	// True for the CPU of a node that has OpenVINO, which `assayd runtime install openvino` installs.
+	Openvino bool `protobuf:"varint,9,opt,name=openvino,proto3" json:"openvino,omitempty"`
+	// True if `openvino` is, and the processor has instructions for bfloat16.
+	Bfloat16      bool `protobuf:"varint,10,opt,name=bfloat16,proto3" json:"bfloat16,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,11 +193,25 @@ func (x *Device) GetMessage() string {
 	return ""
 }
 
+func (x *Device) GetOpenvino() bool {
+	if x != nil {
+		return x.Openvino
+	}
+	return false
+}
+
+func (x *Device) GetBfloat16() bool {
+	if x != nil {
+		return x.Bfloat16
+	}
+	return false
+}
+
 var File_assay_v1_devices_proto protoreflect.FileDescriptor
 
 const file_assay_v1_devices_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/devices.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf5\x01\n" +
+	"\x16assay/v1/devices.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xad\x02\n" +
 	"\x06Device\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bprovider\x18\x02 \x01(\tR\bprovider\x12\x12\n" +
@@ -202,7 +220,10 @@ const file_assay_v1_devices_proto_rawDesc = "" +
 	"\bsoftware\x18\x05 \x01(\bR\bsoftware\x12+\n" +
 	"\x05state\x18\x06 \x01(\x0e2\x15.assay.v1.DeviceStateR\x05state\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n" +
-	"\amessage\x18\b \x01(\tR\amessage*\x8c\x01\n" +
+	"\amessage\x18\b \x01(\tR\amessage\x12\x1a\n" +
+	"\bopenvino\x18\t \x01(\bR\bopenvino\x12\x1a\n" +
+	"\bbfloat16\x18\n" +
+	" \x01(\bR\bbfloat16*\x8c\x01\n" +
 	"\vDeviceState\x12\x1c\n" +
 	"\x18DEVICE_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DEVICE_STATE_READY\x10\x01\x12\x19\n" +
