@@ -1,6 +1,7 @@
 package inference
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 
@@ -35,6 +36,8 @@ type instance struct {
 	// usesReference is true if the recipe needs a template image to judge a frame.
 	usesReference bool
 	objectLoads   *objectLoads
+	// viewOf is set if this instance only borrows a model of another instance, which then counts its jobs.
+	viewOf *instance
 
 	pins int // pins counts the Prepare calls that have not yet been matched by a Release.
 	jobs int // frames in flight
@@ -122,6 +125,7 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 
 // releaseInstance marks a job as finished, and frees the instance if it is no longer used.
 func (e *Engine) releaseInstance(in *instance) {
+	in = cmp.Or(in.viewOf, in)
 	e.mu.Lock()
 	in.jobs--
 	idle := e.removeIfUnused(in)

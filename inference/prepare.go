@@ -73,7 +73,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	if err := checkTools(r, sources, e.toolRuntime()); err != nil {
+	if err := cmp.Or(checkTools(r, sources, e.toolRuntime()), checkBelt(r, sources)); err != nil {
 		return inspection.ModelRef{}, err
 	}
 	key := instanceKey{r.Digest, ref.Digest}
@@ -128,14 +128,14 @@ func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*mode
 	r := in.recipe
 	in.usesReference = r.Reference.Align != inspection.AlignNone
 	in.colour = imaging.Gray
-	for _, m := range sources {
+	for i, m := range sources {
 		l, err := e.load(ctx, m)
 		if err != nil {
 			return err
 		}
 		in.models = append(in.models, l)
 		in.usesReference = in.usesReference || needsReference(l.specs)
-		if in.colour == imaging.Gray {
+		if in.colour == imaging.Gray && i < len(r.CheckModels()) {
 			in.colour = l.specs[0].Colour
 		}
 	}

@@ -201,6 +201,9 @@ type Frame struct {
 	// Expiry is the expiry date of the frame's lot, such as 2029-01-31, or empty. The receiving node takes the date
 	// from the station's job order.
 	Expiry string `json:"Expiry,omitzero"`
+	// Window says where a belt's part lay, and is nil for any other frame. The receiving node copies it from the image's
+	// file, so that the result has it even if the image is not kept.
+	Window *BeltWindow `json:"Window,omitzero"`
 
 	// Segments is the number of frames into which the camera split one long image, or 0 if the image was not split. The
 	// frames have the views NAME-1, NAME-2 and so on. The node checks the number against the recipe, but does not store

@@ -42,6 +42,7 @@ import (
 //	a tool cannot judge its region                       UNDETERMINED  IMAGE_LIMITS
 //	too many objects, or none in a black or white image  UNDETERMINED  IMAGE_LIMITS
 //	an object reaches the border, and is not ignored     REVIEW        DEFECT
+//	the border cuts the part in a belt's window          REVIEW        DEFECT
 //	an object is outside its ranges, or has two classes  REVIEW        DEFECT
 //	a defect is called                                   FAIL, REVIEW  DEFECT
 //	a count, barcode or measurement is wrong             FAIL          DEFECT, at its position or whole region
@@ -117,6 +118,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 		c.recordWholeImageCounts()
 	}
 	c.checkMaxDefects()
+	c.checkCutPart()
 	ruling := c.ruling()
 	ruling.Regions = c.regions
 	ruling.Codes = c.codes

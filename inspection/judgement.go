@@ -247,6 +247,8 @@ type ImageFacts struct {
 	// Misshapen is true if the located part has a wrong length, area or outline, even if the judgement reports another
 	// cause, such as a dark image.
 	Misshapen bool `json:"misshapen,omitempty"`
+	// PartIsCut is BeltWindow.Cut if the image is the window of a belt.
+	PartIsCut bool `json:"part_is_cut,omitempty"`
 }
 
 // Observation is an engine's output for one frame, and the input of Recipe.Judge. The zero value is judged
@@ -377,8 +379,11 @@ type Judgement struct {
 	Recipe  RecipeRef      `json:"recipe"`
 	Node    string         `json:"node"`
 	Device  string         `json:"device,omitempty"` // the Device.ID on which the model ran, if any
-	Timings Timings        `json:"timings"`
-	At      time.Time      `json:"at"` // wall clock; for display only
+	// Variant names the graph of the model that ran, such as "default" or "int8". The names for several models are
+	// joined by ModelSeparator, in the order of Model.
+	Variant string    `json:"variant,omitempty"`
+	Timings Timings   `json:"timings"`
+	At      time.Time `json:"at"` // wall clock; for display only
 	// SpotCheck marks a passed frame that was sampled for operator review. The part is not put on hold. See
 	// SpotChecker.
 	SpotCheck bool `json:"spot_check,omitempty"`

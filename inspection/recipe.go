@@ -29,6 +29,9 @@ type Recipe struct {
 	Detector DetectorUse
 	Objects  DetectorRules // Objects is zero unless Model is a taught detector that counts.
 
+	// Belt is nil unless the parts move past a camera without a trigger. The recipe's images are then windows.
+	Belt *Belt
+
 	// CameraSettings contains settings such as exposure for each view. The key "*" covers all other views. Use
 	// SettingsFor to look up a view.
 	CameraSettings map[string]CameraSettings

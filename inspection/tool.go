@@ -286,14 +286,25 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	one.Detector = r.Tools[name].Detector
 	one.Objects = r.Tools[name].Objects
 	one.Tools = nil
+	one.Belt = nil
 	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
 		return g.Tool != "" && g.Tool != name
 	})
 	return &one
 }
 
-// Models returns a sorted list of the distinct models that the recipe needs. The list may be empty.
+// Models returns the distinct models that the recipe needs: its CheckModels, and then the detector of its belt. The list
+// may be empty.
 func (r *Recipe) Models() []ModelSelector {
+	all := r.CheckModels()
+	if r.Belt != nil && !slices.Contains(all, r.Belt.Detector) {
+		all = append(all, r.Belt.Detector)
+	}
+	return all
+}
+
+// CheckModels returns a sorted list of the distinct models that judge the recipe's images. The list may be empty.
+func (r *Recipe) CheckModels() []ModelSelector {
 	var all []ModelSelector
 	for _, name := range r.ModelTools() {
 		all = append(all, r.Tool(name).Model)

@@ -69,6 +69,9 @@ type Training struct {
 	// accepted that when the version was taught. The gate objects to such a version. Values: ids of the collection's
 	// images.
 	MissedHeldOut []string `yaml:"missed_held_out,omitempty,flow"`
+	// A ZIP file with the marked frames and a short clip of the belt from which a detector was taught. The gate objects
+	// to a draft that records fewer of the clip's parts. Values: path.
+	BeltClip string `yaml:"belt_clip,omitempty"`
 	// The training images. They are part of the version and its digest. Values: at most 1500.
 	Images []TrainingImage `yaml:"images"`
 }
@@ -199,6 +202,9 @@ func (d *manifestParser) validateBoxes(field string, all []Corners) {
 }
 
 func (d *manifestParser) validateTraining(t Training) {
+	if clip := t.BeltClip; clip != "" && (!ValidFile(clip) || path.Ext(clip) != ".zip") {
+		d.errorf("training.belt_clip", "%q: want a ZIP file within the version's folder", clip)
+	}
 	d.validateBoxes("training.ignore", t.Ignore)
 	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
 		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)

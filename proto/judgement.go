@@ -20,6 +20,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Recipe:     FromRecipeRef(j.Recipe),
 		Node:       j.Node,
 		Device:     j.Device,
+		Variant:    new(j.Variant),
 		SpotCheck:  j.SpotCheck,
 		EjectOnly:  j.EjectOnly,
 		Timings:    FromTimings(j.Timings),
@@ -47,6 +48,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Recipe:    ToRecipeRef(j.GetRecipe()),
 		Node:      j.GetNode(),
 		Device:    j.GetDevice(),
+		Variant:   j.GetVariant(),
 		SpotCheck: j.GetSpotCheck(),
 		EjectOnly: j.GetEjectOnly(),
 		Timings:   ToTimings(j.GetTimings()),
@@ -202,6 +204,7 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
+		PartIsCut: f.PartIsCut,
 		Pose:      fromOptional(f.Pose, FromPose),
 
 		SharpnessScale: FromInt(f.SharpnessScale),
@@ -225,6 +228,7 @@ func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
+		PartIsCut: f.GetPartIsCut(),
 		Pose:      toOptional(f.Pose, toPose),
 
 		SharpnessScale: int(f.SharpnessScale),

@@ -8434,6 +8434,176 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get sample
+  /v1/belt-videos/record:
+    post:
+      tags:
+        - Products
+      description: Records a video with a running camera, and returns when the recording has ended.
+      operationId: recordBeltVideo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RecordBeltVideoRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltVideo'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Record belt video
+  /v1/belt-videos/{id}/frames/{frame}:
+    get:
+      tags:
+        - Products
+      description: Returns one frame of a video for a person to look at.
+      operationId: getBeltFrame
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+        - name: frame
+          in: path
+          description: The frame's number, from 0.
+          required: true
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltFrame'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get belt frame
+  /v1/belt-videos/{id}/propose:
+    post:
+      tags:
+        - Products
+      description: Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated request with the same box and marks does not teach again, so it is a quick way to try other settings.
+      operationId: proposeBelt
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ProposeBeltRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltProposal'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Propose belt
+  /v1/belt-videos/{id}/accept:
+    post:
+      tags:
+        - Products
+      description: Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the windows of the video to the product's collection. The windows have no label until a person gives them one.
+      operationId: acceptBelt
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AcceptBeltRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AcceptBeltResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Accept belt
   /v1/first-admin:
     get:
       tags:
@@ -9418,6 +9588,33 @@ paths:
       summary: Get backup
 components:
   schemas:
+    AcceptBeltRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        noWindows:
+          type: boolean
+          description: Adds no window to the collection.
+    AcceptBeltResponse:
+      type: object
+      properties:
+        yaml:
+          type: string
+          description: The section `belt` for the product's recipe. For a new product, pass it as NewProduct.belt.
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the windows in the collection, in the order of the video. Parts that the border cuts are left out.
+        draft:
+          type: string
+          description: The id of a draft with the new belt, if the product has an active version.
+      required:
+        - yaml
+        - items
+        - draft
     Account:
       type: object
       properties:
@@ -10174,6 +10371,163 @@ components:
         - override
         - count
         - hash
+    Belt:
+      type: object
+      properties:
+        frame:
+          allOf:
+            - $ref: '#/components/schemas/PixelSize'
+          description: The size of the camera's frames.
+          nullable: true
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The area in which parts are followed.
+          nullable: true
+        direction:
+          type: string
+          description: 'The way in which the parts move: right, left, down or up.'
+        line:
+          type: number
+          description: A part is judged once its centre has passed this x coordinate, or this y coordinate if the parts move up or down.
+          format: double
+        maxSpeed:
+          type: number
+          description: The belt's highest speed in pixels per second.
+          format: double
+        part:
+          allOf:
+            - $ref: '#/components/schemas/PixelSize'
+          description: The size of a usual part's box.
+          nullable: true
+        window:
+          allOf:
+            - $ref: '#/components/schemas/PixelSize'
+          description: The size of the window that is cut out around each part.
+          nullable: true
+        smallFrame:
+          allOf:
+            - $ref: '#/components/schemas/PixelSize'
+          description: The size to which `box` is shrunk for the detector.
+          nullable: true
+      description: How a camera without a trigger gives each moving part one record. All positions and sizes are in pixels of the camera's frame. See docs/how-to/belt.md.
+      required:
+        - frame
+        - box
+        - direction
+        - line
+        - maxSpeed
+        - part
+        - window
+        - smallFrame
+    BeltFrame:
+      type: object
+      properties:
+        jpeg:
+          type: string
+          description: The frame, shrunk to at most 1280 px.
+          format: byte
+      required:
+        - jpeg
+    BeltProposal:
+      type: object
+      properties:
+        belt:
+          allOf:
+            - $ref: '#/components/schemas/Belt'
+          nullable: true
+        speed:
+          type: number
+          description: The usual speed of the video's parts in px per second.
+          format: double
+        parts:
+          type: integer
+          description: The number of parts that get a record.
+          format: int32
+        cutParts:
+          type: integer
+          description: How many of those parts the border cuts.
+          format: int32
+        frames:
+          type: array
+          items:
+            $ref: '#/components/schemas/TrackedFrame'
+          description: The tracks in each frame that the camera agent would send.
+        warnings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Problem'
+          description: What a person should check.
+        lostParts:
+          type: integer
+          description: The number of parts that were seen but could not be judged.
+          format: int32
+      required:
+        - belt
+        - speed
+        - parts
+        - cutParts
+        - frames
+        - warnings
+        - lostParts
+    BeltVideo:
+      type: object
+      properties:
+        id:
+          type: string
+        size:
+          allOf:
+            - $ref: '#/components/schemas/PixelSize'
+          nullable: true
+        seconds:
+          type: array
+          items:
+            type: number
+            format: double
+          description: The time of each frame in seconds since the first. Frames are numbered from 0.
+        shortened:
+          type: boolean
+          description: True if the file has further frames, which are not used.
+      description: A video that a node keeps for teaching.
+      required:
+        - id
+        - size
+        - seconds
+        - shortened
+    BeltWindow:
+      type: object
+      properties:
+        part:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The part's box in pixels of the window. The checks have seen nothing outside it.
+          nullable: true
+        place:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The same box in pixels of the camera's frame.
+          nullable: true
+        cut:
+          type: boolean
+          description: True if a border hides some of the part, which then gets at least REVIEW.
+        videoTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The frame's time stamp in a video file. Absent for a live camera, and for a video's first frame.
+          example: 1.5s
+          nullable: true
+        origin:
+          allOf:
+            - $ref: '#/components/schemas/Point'
+          description: The window's top left corner in pixels of the camera's frame.
+          nullable: true
+      description: Says where a part lay on its belt. The part's image is a window that was cut from the camera's frame.
+      required:
+        - part
+        - place
+        - cut
+        - videoTime
+        - origin
     Binding:
       type: object
       properties:
@@ -13252,6 +13606,10 @@ components:
         expiry:
           type: string
           description: The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
+        window:
+          allOf:
+            - $ref: '#/components/schemas/BeltWindow'
+          description: Where the part lay on its belt at the time `captured_at`. Absent unless the image is the window of a belt.
       description: The frame's metadata.
       required:
         - view
@@ -14120,6 +14478,9 @@ components:
           type: integer
           description: The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if the record does not say.
           format: int32
+        partIsCut:
+          type: boolean
+          description: True if the image is the window of a belt, and a border hides some of its part.
       description: Measurements of the decoded image.
       required:
         - width
@@ -14134,6 +14495,7 @@ components:
         - pose
         - misshapen
         - sharpnessScale
+        - partIsCut
     ImageUse:
       description: |-
         What an image is used for. The gate checks every bad image, whatever its use.
@@ -14649,6 +15011,9 @@ components:
         ejectOnly:
           type: boolean
           description: True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has confirmed the defect. The frame still enters the review queue for any other cause, such as a hold.
+        variant:
+          type: string
+          description: The graph of the model that ran, such as "default" or "int8". With several models, the names are joined like those in `model`. Empty if no model ran.
       description: 'The outcome of one inspection of a frame: the verdict, and the findings that led to it.'
       required:
         - role
@@ -15632,6 +15997,19 @@ components:
         - frames
         - first
         - last
+    MarkedFrame:
+      type: object
+      properties:
+        frame:
+          type: integer
+          description: The frame's number, from 0.
+          format: int32
+        parts:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: The parts' boxes in px of the frame. Boxes whose centres lie outside the belt's box are ignored.
+      description: A frame in which a person has marked every part.
     Mask:
       type: object
       properties:
@@ -16123,6 +16501,9 @@ components:
         acceptHidden:
           type: boolean
           description: Save the draft although `ignore` and `outline` hide more than half of what the images show.
+        belt:
+          type: string
+          description: The section `belt` of the recipe, from AcceptBelt. The images must then be that belt's windows.
       description: Says what the model of a new product sees. All positions are in px of the images.
     NodeActivity:
       type: object
@@ -16993,6 +17374,19 @@ components:
         - "y"
         - width
         - height
+    PixelSize:
+      type: object
+      properties:
+        width:
+          type: integer
+          format: int32
+        height:
+          type: integer
+          format: int32
+      description: The size of an image in pixels.
+      required:
+        - width
+        - height
     PlcPort:
       type: object
       properties:
@@ -17416,6 +17810,37 @@ components:
         - subject
         - options
         - chosen
+    ProposeBeltRequest:
+      type: object
+      properties:
+        recipe:
+          type: string
+          description: The product's name. If the product has a belt, its windows keep their size by default.
+        marked:
+          type: array
+          items:
+            $ref: '#/components/schemas/MarkedFrame'
+          description: 1 to 10 frames. Two are usually enough.
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The area in which parts are followed, in px of the frame. The default is the whole frame.
+        direction:
+          type: string
+          description: right, left, down or up.
+        line:
+          type: number
+          description: As in Belt.
+          format: double
+        maxSpeed:
+          type: number
+          format: double
+        window:
+          $ref: '#/components/schemas/PixelSize'
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+      description: Each setting that is left out is proposed.
     ProposeLimitsForm:
       type: object
       properties:
@@ -17835,6 +18260,20 @@ components:
         - name
         - revision
         - digest
+    RecordBeltVideoRequest:
+      type: object
+      properties:
+        agent:
+          type: string
+          description: The camera agent's id, from Agent.id.
+        camera:
+          type: string
+          description: The camera's name.
+        duration:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: How long to record, at most two minutes. The default is 20 seconds.
+          example: 1.5s
     RecordDispositionsRequest:
       type: object
       properties:
@@ -21581,6 +22020,44 @@ components:
         - name
         - unit
         - text
+    TrackedFrame:
+      type: object
+      properties:
+        frame:
+          type: integer
+          description: The frame's number, from 0.
+          format: int32
+        parts:
+          type: array
+          items:
+            $ref: '#/components/schemas/TrackedPart'
+        count:
+          type: integer
+          description: The number of parts that have got a record up to and including this frame.
+          format: int32
+      required:
+        - frame
+        - parts
+        - count
+    TrackedPart:
+      type: object
+      properties:
+        track:
+          type: integer
+          description: The track's number, which stays the same from frame to frame.
+          format: int32
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: In px of the frame.
+          nullable: true
+        counted:
+          type: boolean
+          description: True once the part has got its record.
+      required:
+        - track
+        - box
+        - counted
     Truth:
       description: |-
         What operators found on a part: the ground truth for one class.

@@ -31,6 +31,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 			Expiry:      f.Expiry,
 
 			CameraSettings: string(f.CameraSettings),
+			Window:         fromBeltWindow(f.Window),
 		},
 		Image:        FromImageInfo(r.Image),
 		Judgements:   MapSlice(r.Judgements, FromJudgement),
@@ -80,6 +81,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 				Stride:      image.Stride,
 			},
 			CameraSettings: inspection.CameraSettings(f.GetCameraSettings()),
+			Window:         toBeltWindow(f.GetWindow()),
 		},
 		Image:           image,
 		Judgements:      MapSlice(m.GetJudgements(), ToJudgement),

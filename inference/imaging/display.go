@@ -25,7 +25,7 @@ func (w *Worker) DecodeForDisplay(im inspection.Image, dst *Image) error {
 		return showReduced(im.Data.Bytes(), dst)
 	}
 	if err == nil {
-		err = w.Decode(im, colour, dst)
+		err = w.decode(im, decoding{colour: colour, showsNeighbours: true}, dst)
 	}
 	if err == nil || im.Format == inspection.FormatRaw || errors.Is(err, inspection.ErrImageTooLarge) {
 		return err

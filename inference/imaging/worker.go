@@ -47,7 +47,7 @@ func (w *Worker) Close() {
 }
 
 // Decode decodes im into dst and applies its EXIF orientation. A request for RGB may give BGR if that is cheaper, so
-// check dst.IsRGB.
+// check dst.IsRGB. In the window of a belt, everything outside the part's box is painted over.
 //
 // Decoding is strict. It fails if the image is truncated, corrupt or too large, or does not have the size stated in im.
 // In that case dst is left empty, and the error wraps inspection.ErrImage or ErrImageTooLarge. Bytes after the end
@@ -98,6 +98,8 @@ type decoding struct {
 	scaleFor  []Spec
 	mayBorrow bool
 	keepGray  bool // do not expand a grey frame to three channels
+	// showsNeighbours leaves the window of a belt as it is, for a person to look at.
+	showsNeighbours bool
 }
 
 // colourOf returns the colour format to decode im into: Gray if im is grey and d.keepGray is set, and otherwise
@@ -112,11 +114,14 @@ func (d decoding) colourOf(im inspection.Image, h Header) Colour {
 
 func (w *Worker) decode(im inspection.Image, how decoding, dst *Image) error {
 	dst.Clear()
-	if err := w.decodeInto(im, how, dst); err != nil {
-		dst.Clear()
-		return err
+	err := w.decodeInto(im, how, dst)
+	if err == nil && !how.showsNeighbours {
+		err = hideNeighbours(im, dst)
 	}
-	return nil
+	if err != nil {
+		dst.Clear()
+	}
+	return err
 }
 
 func (w *Worker) decodeInto(im inspection.Image, how decoding, dst *Image) error {

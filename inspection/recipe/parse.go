@@ -108,6 +108,7 @@ func read(source string, data []byte) *recipeParser {
 	d.viewUnits()
 	d.cameraSettings()
 	d.image()
+	d.belt()
 	d.tiling()
 	d.scale()
 	d.scaleOrigin()
@@ -151,9 +152,20 @@ func (d *recipeParser) image() {
 	}
 	o := d.object(n, "image", keysOf[imageKeys]()...)
 	l := &d.recipe.Image
+	*l = d.imageNumbers(o)
 	if o.has("size") {
 		l.Size = d.sizes(o.at("size"))
 	}
+	l.Profile = d.profileLimit(o)
+	l.RefuseRepeated = o.flag("refuse_repeated")
+	l.AllowRepeated = o.has("refuse_repeated") && !l.RefuseRepeated
+	if o.has("proposed") {
+		d.object(o.at("proposed"), o.name("proposed"))
+	}
+}
+
+// imageNumbers reads the limits of brightness, contrast and sharpness.
+func (d *recipeParser) imageNumbers(o object) (l inspection.ImageLimits) {
 	for _, f := range []struct {
 		key string
 		top float64
@@ -174,15 +186,10 @@ func (d *recipeParser) image() {
 	l.SharpnessScale = o.integer("sharpness_scale", 1, inspection.MaxSharpnessScale, 0,
 		"copy it from the image_stats from which the limits of sharpness were taken")
 	if l.MinMean != nil && l.MaxMean != nil && *l.MinMean >= *l.MaxMean {
-		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean",
+		d.fail(o.at("min_mean"), o.name("min_mean"), "lower it, or raise max_mean",
 			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
-	l.Profile = d.profileLimit(o)
-	l.RefuseRepeated = o.flag("refuse_repeated")
-	l.AllowRepeated = o.has("refuse_repeated") && !l.RefuseRepeated
-	if o.has("proposed") {
-		d.object(o.at("proposed"), o.name("proposed"))
-	}
+	return l
 }
 
 func (d *recipeParser) views() {

@@ -49,7 +49,8 @@ func Portable(text []byte, to Renaming) ([]byte, error) {
 		// Rename the template folder too, so that an export does not mix the templates of two recipes.
 		setKey(reference, "folder", to.Name+"-template")
 	}
-	owners := []*yaml.Node{root}
+	_, belt := child(root, "belt")
+	owners := []*yaml.Node{root, belt}
 	if _, tools := child(root, "tools"); tools != nil {
 		owners = append(owners, tools.Content...)
 	}

@@ -35,6 +35,9 @@ type Schema struct {
 	// 800}}`. Each key is a name from `views`. The key `"*"` covers all other views. Default: the camera's own
 	// settings.
 	CameraSettings map[string]cameraKeys `yaml:"camera_settings"`
+	// Gives each part on a [moving belt](../how-to/belt.md) one record, without a trigger. The recipe's images are then
+	// windows around single parts. Default: each frame shows a part.
+	Belt beltKeys `yaml:"belt"`
 	// Cuts large images into tiles. Default: the model sees every image whole.
 	Tiling tilingKeys `yaml:"tiling"`
 	// The image scale, which is needed for sizes in mm. If views differ, write `view: number` lines, with `"*"` for all

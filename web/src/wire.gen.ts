@@ -3218,6 +3218,86 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/belt-videos/record": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Record belt video
+         * @description Records a video with a running camera, and returns when the recording has ended.
+         */
+        post: operations["recordBeltVideo"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/belt-videos/{id}/frames/{frame}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get belt frame
+         * @description Returns one frame of a video for a person to look at.
+         */
+        get: operations["getBeltFrame"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/belt-videos/{id}/propose": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Propose belt
+         * @description Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated request with the same box and marks does not teach again, so it is a quick way to try other settings.
+         */
+        post: operations["proposeBelt"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/belt-videos/{id}/accept": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Accept belt
+         * @description Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the windows of the video to the product's collection. The windows have no label until a person gives them one.
+         */
+        post: operations["acceptBelt"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/first-admin": {
         parameters: {
             query?: never;
@@ -3654,6 +3734,20 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        AcceptBeltRequest: {
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            /** @description Adds no window to the collection. */
+            noWindows?: boolean;
+        };
+        AcceptBeltResponse: {
+            /** @description The section `belt` for the product's recipe. For a new product, pass it as NewProduct.belt. */
+            yaml: string;
+            /** @description The ids of the windows in the collection, in the order of the video. Parts that the border cuts are left out. */
+            items: string[];
+            /** @description The id of a draft with the new belt, if the product has an active version. */
+            draft: string;
+        };
         /** @description Account is a user of the review page. */
         Account: {
             name: string;
@@ -4102,6 +4196,90 @@ export interface components {
             count: number;
             /** @description The SHA-256 of this entry together with the previous entry's hash, in hexadecimal. */
             hash: string;
+        };
+        /** @description How a camera without a trigger gives each moving part one record. All positions and sizes are in pixels of the camera's frame. See docs/how-to/belt.md. */
+        Belt: {
+            /** @description The size of the camera's frames. */
+            frame: components["schemas"]["PixelSize"] | null;
+            /** @description The area in which parts are followed. */
+            box: components["schemas"]["Box"] | null;
+            /** @description The way in which the parts move: right, left, down or up. */
+            direction: string;
+            /**
+             * Format: double
+             * @description A part is judged once its centre has passed this x coordinate, or this y coordinate if the parts move up or down.
+             */
+            line: number;
+            /**
+             * Format: double
+             * @description The belt's highest speed in pixels per second.
+             */
+            maxSpeed: number;
+            /** @description The size of a usual part's box. */
+            part: components["schemas"]["PixelSize"] | null;
+            /** @description The size of the window that is cut out around each part. */
+            window: components["schemas"]["PixelSize"] | null;
+            /** @description The size to which `box` is shrunk for the detector. */
+            smallFrame: components["schemas"]["PixelSize"] | null;
+        };
+        BeltFrame: {
+            /**
+             * Format: byte
+             * @description The frame, shrunk to at most 1280 px.
+             */
+            jpeg: string;
+        };
+        BeltProposal: {
+            belt: components["schemas"]["Belt"] | null;
+            /**
+             * Format: double
+             * @description The usual speed of the video's parts in px per second.
+             */
+            speed: number;
+            /**
+             * Format: int32
+             * @description The number of parts that get a record.
+             */
+            parts: number;
+            /**
+             * Format: int32
+             * @description How many of those parts the border cuts.
+             */
+            cutParts: number;
+            /** @description The tracks in each frame that the camera agent would send. */
+            frames: components["schemas"]["TrackedFrame"][];
+            /** @description What a person should check. */
+            warnings: components["schemas"]["Problem"][];
+            /**
+             * Format: int32
+             * @description The number of parts that were seen but could not be judged.
+             */
+            lostParts: number;
+        };
+        /** @description A video that a node keeps for teaching. */
+        BeltVideo: {
+            id: string;
+            size: components["schemas"]["PixelSize"] | null;
+            /** @description The time of each frame in seconds since the first. Frames are numbered from 0. */
+            seconds: number[];
+            /** @description True if the file has further frames, which are not used. */
+            shortened: boolean;
+        };
+        /** @description Says where a part lay on its belt. The part's image is a window that was cut from the camera's frame. */
+        BeltWindow: {
+            /** @description The part's box in pixels of the window. The checks have seen nothing outside it. */
+            part: components["schemas"]["Box"] | null;
+            /** @description The same box in pixels of the camera's frame. */
+            place: components["schemas"]["Box"] | null;
+            /** @description True if a border hides some of the part, which then gets at least REVIEW. */
+            cut: boolean;
+            /**
+             * @description The frame's time stamp in a video file. Absent for a live camera, and for a video's first frame.
+             * @example 1.5s
+             */
+            videoTime: string | null;
+            /** @description The window's top left corner in pixels of the camera's frame. */
+            origin: components["schemas"]["Point"] | null;
         };
         /** @description Records that a tool's constants, such as its scale, are valid for a camera. */
         Binding: {
@@ -5822,6 +6000,8 @@ export interface components {
             cameraSettings: string;
             /** @description The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none. */
             expiry: string;
+            /** @description Where the part lay on its belt at the time `captured_at`. Absent unless the image is the window of a belt. */
+            window?: components["schemas"]["BeltWindow"];
         };
         /** @description Identifies one frame permanently. The same key always means the same image. */
         FrameKey: {
@@ -6274,6 +6454,8 @@ export interface components {
              * @description The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if the record does not say.
              */
             sharpnessScale: number;
+            /** @description True if the image is the window of a belt, and a border hides some of its part. */
+            partIsCut: boolean;
         };
         /**
          * @description What an image is used for. The gate checks every bad image, whatever its use.
@@ -6568,6 +6750,8 @@ export interface components {
             cause?: components["schemas"]["Problem"];
             /** @description True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has confirmed the defect. The frame still enters the review queue for any other cause, such as a hold. */
             ejectOnly: boolean;
+            /** @description The graph of the model that ran, such as "default" or "int8". With several models, the names are joined like those in `model`. Empty if no model ran. */
+            variant?: string;
         };
         /** @description Key describes the holder and scope of an API key. */
         Key: {
@@ -7018,6 +7202,16 @@ export interface components {
             /** Format: date-time */
             last: string | null;
         };
+        /** @description A frame in which a person has marked every part. */
+        MarkedFrame: {
+            /**
+             * Format: int32
+             * @description The frame's number, from 0.
+             */
+            frame?: number;
+            /** @description The parts' boxes in px of the frame. Boxes whose centres lie outside the belt's box are ignored. */
+            parts?: components["schemas"]["Box"][];
+        };
         /** @description Marks the pixels of the frame that belong to a defect. It uses COCO's compressed run-length encoding, which pycocotools can read. */
         Mask: {
             /**
@@ -7318,6 +7512,8 @@ export interface components {
             outline?: components["schemas"]["Point"][];
             /** @description Save the draft although `ignore` and `outline` hide more than half of what the images show. */
             acceptHidden?: boolean;
+            /** @description The section `belt` of the recipe, from AcceptBelt. The images must then be that belt's windows. */
+            belt?: string;
         };
         /** @description The recent work of one node. */
         NodeActivity: {
@@ -7816,6 +8012,13 @@ export interface components {
             /** Format: int32 */
             height: number;
         };
+        /** @description The size of an image in pixels. */
+        PixelSize: {
+            /** Format: int32 */
+            width: number;
+            /** Format: int32 */
+            height: number;
+        };
         /** @description A network port on which a PLC can reach one station. */
         PlcPort: {
             /** @description The node that listens on the port. A standalone node ignores this field, so that it can be renamed. */
@@ -8054,6 +8257,27 @@ export interface components {
             /** @description The id of the option that the proposal follows. It is empty if nothing is proposed until the question is answered. */
             chosen: string;
         };
+        /** @description Each setting that is left out is proposed. */
+        ProposeBeltRequest: {
+            /** @description The product's name. If the product has a belt, its windows keep their size by default. */
+            recipe?: string;
+            /** @description 1 to 10 frames. Two are usually enough. */
+            marked?: components["schemas"]["MarkedFrame"][];
+            /** @description The area in which parts are followed, in px of the frame. The default is the whole frame. */
+            box?: components["schemas"]["Box"];
+            /** @description right, left, down or up. */
+            direction?: string;
+            /**
+             * Format: double
+             * @description As in Belt.
+             */
+            line?: number;
+            /** Format: double */
+            maxSpeed?: number;
+            window?: components["schemas"]["PixelSize"];
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
         ProposeLimitsForm: {
             request?: components["schemas"]["ProposeLimitsRequest"];
             /** @description New templates, as files named KEY.png or KEY.jpg. */
@@ -8279,6 +8503,17 @@ export interface components {
             revision: number;
             /** @description SHA-256 over YAML and template images, hexadecimal. */
             digest: string;
+        };
+        RecordBeltVideoRequest: {
+            /** @description The camera agent's id, from Agent.id. */
+            agent?: string;
+            /** @description The camera's name. */
+            camera?: string;
+            /**
+             * @description How long to record, at most two minutes. The default is 20 seconds.
+             * @example 1.5s
+             */
+            duration?: string;
         };
         /**
          * @example {
@@ -10431,6 +10666,30 @@ export interface components {
              */
             nominal?: number;
         };
+        TrackedFrame: {
+            /**
+             * Format: int32
+             * @description The frame's number, from 0.
+             */
+            frame: number;
+            parts: components["schemas"]["TrackedPart"][];
+            /**
+             * Format: int32
+             * @description The number of parts that have got a record up to and including this frame.
+             */
+            count: number;
+        };
+        TrackedPart: {
+            /**
+             * Format: int32
+             * @description The track's number, which stays the same from frame to frame.
+             */
+            track: number;
+            /** @description In px of the frame. */
+            box: components["schemas"]["Box"] | null;
+            /** @description True once the part has got its record. */
+            counted: boolean;
+        };
         /**
          * @description What operators found on a part: the ground truth for one class.
          *
@@ -10866,6 +11125,8 @@ export interface components {
     headers: never;
     pathItems: never;
 }
+export type AcceptBeltRequest = components['schemas']['AcceptBeltRequest'];
+export type AcceptBeltResponse = components['schemas']['AcceptBeltResponse'];
 export type Account = components['schemas']['Account'];
 export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
 export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
@@ -10895,6 +11156,11 @@ export type ApplySettingsResponse = components['schemas']['ApplySettingsResponse
 export type ArmPhase = components['schemas']['ArmPhase'];
 export type ArmedStation = components['schemas']['ArmedStation'];
 export type AuditEntry = components['schemas']['AuditEntry'];
+export type Belt = components['schemas']['Belt'];
+export type BeltFrame = components['schemas']['BeltFrame'];
+export type BeltProposal = components['schemas']['BeltProposal'];
+export type BeltVideo = components['schemas']['BeltVideo'];
+export type BeltWindow = components['schemas']['BeltWindow'];
 export type Binding = components['schemas']['Binding'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
@@ -11129,6 +11395,7 @@ export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Lot = components['schemas']['Lot'];
 export type LotRevision = components['schemas']['LotRevision'];
+export type MarkedFrame = components['schemas']['MarkedFrame'];
 export type Mask = components['schemas']['Mask'];
 export type MeasuredImage = components['schemas']['MeasuredImage'];
 export type Member = components['schemas']['Member'];
@@ -11170,6 +11437,7 @@ export type PartRequest = components['schemas']['PartRequest'];
 export type PartValue = components['schemas']['PartValue'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
+export type PixelSize = components['schemas']['PixelSize'];
 export type PlcPort = components['schemas']['PlcPort'];
 export type PlcPorts = components['schemas']['PlcPorts'];
 export type PlcValue = components['schemas']['PlcValue'];
@@ -11185,6 +11453,7 @@ export type ProfileModelResponse = components['schemas']['ProfileModelResponse']
 export type ProfilePoint = components['schemas']['ProfilePoint'];
 export type ProposalOption = components['schemas']['ProposalOption'];
 export type ProposalQuestion = components['schemas']['ProposalQuestion'];
+export type ProposeBeltRequest = components['schemas']['ProposeBeltRequest'];
 export type ProposeLimitsForm = components['schemas']['ProposeLimitsForm'];
 export type ProposeLimitsRequest = components['schemas']['ProposeLimitsRequest'];
 export type ProposeLimitsResponse = components['schemas']['ProposeLimitsResponse'];
@@ -11198,6 +11467,7 @@ export type Readiness = components['schemas']['Readiness'];
 export type Recipe = components['schemas']['Recipe'];
 export type RecipeProblem = components['schemas']['RecipeProblem'];
 export type RecipeRef = components['schemas']['RecipeRef'];
+export type RecordBeltVideoRequest = components['schemas']['RecordBeltVideoRequest'];
 export type RecordDispositionsRequest = components['schemas']['RecordDispositionsRequest'];
 export type RecordDispositionsResponse = components['schemas']['RecordDispositionsResponse'];
 export type RecordGoldenForm = components['schemas']['RecordGoldenForm'];
@@ -11342,6 +11612,8 @@ export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
 export type Tool = components['schemas']['Tool'];
 export type ToolValue = components['schemas']['ToolValue'];
+export type TrackedFrame = components['schemas']['TrackedFrame'];
+export type TrackedPart = components['schemas']['TrackedPart'];
 export type Truth = components['schemas']['Truth'];
 export type TryImageForm = components['schemas']['TryImageForm'];
 export type TryImageRequest = components['schemas']['TryImageRequest'];
@@ -18052,6 +18324,143 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    recordBeltVideo: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RecordBeltVideoRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BeltVideo"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getBeltFrame: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The video's id. */
+                id: string;
+                /** @description The frame's number, from 0. */
+                frame: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BeltFrame"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    proposeBelt: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The video's id. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ProposeBeltRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BeltProposal"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    acceptBelt: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The video's id. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AcceptBeltRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AcceptBeltResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getFirstAdmin: {

@@ -1421,7 +1421,9 @@ type PreviewCommand struct {
 	Region *PixelRect `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	// An area to return at full resolution and without loss, at most 1024 pixels wide and high. If absent, the whole
 	// image is returned, scaled down.
-	Zoom          *PixelRect `protobuf:"bytes,3,opt,name=zoom,proto3" json:"zoom,omitempty"`
+	Zoom *PixelRect `protobuf:"bytes,3,opt,name=zoom,proto3" json:"zoom,omitempty"`
+	// Returns the whole image at full resolution as a JPEG, without any measurements, for a recording.
+	Whole         bool `protobuf:"varint,4,opt,name=whole,proto3" json:"whole,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1475,6 +1477,13 @@ func (x *PreviewCommand) GetZoom() *PixelRect {
 		return x.Zoom
 	}
 	return nil
+}
+
+func (x *PreviewCommand) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
 }
 
 // A camera's latest image, with figures that were measured at full resolution.
@@ -2700,11 +2709,12 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x01x\x18\x01 \x01(\x05R\x01x\x12\f\n" +
 	"\x01y\x18\x02 \x01(\x05R\x01y\x12\x14\n" +
 	"\x05width\x18\x03 \x01(\x05R\x05width\x12\x16\n" +
-	"\x06height\x18\x04 \x01(\x05R\x06height\"|\n" +
+	"\x06height\x18\x04 \x01(\x05R\x06height\"\x92\x01\n" +
 	"\x0ePreviewCommand\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12+\n" +
 	"\x06region\x18\x02 \x01(\v2\x13.assay.v1.PixelRectR\x06region\x12'\n" +
-	"\x04zoom\x18\x03 \x01(\v2\x13.assay.v1.PixelRectR\x04zoom\"\xf6\x02\n" +
+	"\x04zoom\x18\x03 \x01(\v2\x13.assay.v1.PixelRectR\x04zoom\x12\x14\n" +
+	"\x05whole\x18\x04 \x01(\bR\x05whole\"\xf6\x02\n" +
 	"\rCameraPreview\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12+\n" +
 	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x14\n" +

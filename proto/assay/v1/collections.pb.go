@@ -1361,7 +1361,9 @@ type NewProduct struct {
 	// Points around the parts. Nothing outside their convex hull is inspected.
 	Outline []*Point `protobuf:"bytes,5,rep,name=outline,proto3" json:"outline,omitempty"`
 	// Save the draft although `ignore` and `outline` hide more than half of what the images show.
-	AcceptHidden  bool `protobuf:"varint,6,opt,name=accept_hidden,json=acceptHidden,proto3" json:"accept_hidden,omitempty"`
+	AcceptHidden bool `protobuf:"varint,6,opt,name=accept_hidden,json=acceptHidden,proto3" json:"accept_hidden,omitempty"`
+	// The section `belt` of the recipe, from AcceptBelt. The images must then be that belt's windows.
+	Belt          string `protobuf:"bytes,7,opt,name=belt,proto3" json:"belt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1436,6 +1438,13 @@ func (x *NewProduct) GetAcceptHidden() bool {
 		return x.AcceptHidden
 	}
 	return false
+}
+
+func (x *NewProduct) GetBelt() string {
+	if x != nil {
+		return x.Belt
+	}
+	return ""
 }
 
 type TeachCollectionResponse struct {
@@ -3046,7 +3055,7 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\vlater_tools\x18Z \x03(\tR\n" +
 	"laterToolsB\x10\n" +
 	"\x0e_ignore_colourB\r\n" +
-	"\v_whole_crop\"\xe4\x01\n" +
+	"\v_whole_crop\"\xf8\x01\n" +
 	"\n" +
 	"NewProduct\x12\x14\n" +
 	"\x05align\x18\x01 \x01(\tR\x05align\x12\x1b\n" +
@@ -3054,7 +3063,8 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x03box\x18\x03 \x01(\v2\r.assay.v1.BoxH\x00R\x03box\x88\x01\x01\x12%\n" +
 	"\x06ignore\x18\x04 \x03(\v2\r.assay.v1.BoxR\x06ignore\x12)\n" +
 	"\aoutline\x18\x05 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12#\n" +
-	"\raccept_hidden\x18\x06 \x01(\bR\facceptHiddenB\x06\n" +
+	"\raccept_hidden\x18\x06 \x01(\bR\facceptHidden\x12\x12\n" +
+	"\x04belt\x18\a \x01(\tR\x04beltB\x06\n" +
 	"\x04_box\"\xb8\x05\n" +
 	"\x17TeachCollectionResponse\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12(\n" +

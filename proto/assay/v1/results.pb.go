@@ -353,7 +353,9 @@ type FrameInfo struct {
 	// is "file" if the image lacks the recipe's settings, but was accepted because it was read from a file.
 	CameraSettings string `protobuf:"bytes,16,opt,name=camera_settings,json=cameraSettings,proto3" json:"camera_settings,omitempty"`
 	// The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
-	Expiry        string `protobuf:"bytes,17,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	Expiry string `protobuf:"bytes,17,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	// Where the part lay on its belt at the time `captured_at`. Absent unless the image is the window of a belt.
+	Window        *BeltWindow `protobuf:"bytes,18,opt,name=window,proto3,oneof" json:"window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -505,6 +507,13 @@ func (x *FrameInfo) GetExpiry() string {
 		return x.Expiry
 	}
 	return ""
+}
+
+func (x *FrameInfo) GetWindow() *BeltWindow {
+	if x != nil {
+		return x.Window
+	}
+	return nil
 }
 
 // The frame's image. Its bytes come with GetResult, or over HTTP: GET /v1/results/{id}/image.
@@ -1773,7 +1782,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
 	"superseded\x12\x16\n" +
-	"\x06master\x18\x11 \x01(\bR\x06master\"\x9e\x04\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\"\xdc\x04\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1795,9 +1804,11 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"local_time\x18\x0f \x01(\tR\tlocalTime\x12'\n" +
 	"\x0fcamera_settings\x18\x10 \x01(\tR\x0ecameraSettings\x12\x16\n" +
-	"\x06expiry\x18\x11 \x01(\tR\x06expiryB\n" +
+	"\x06expiry\x18\x11 \x01(\tR\x06expiry\x121\n" +
+	"\x06window\x18\x12 \x01(\v2\x14.assay.v1.BeltWindowH\x01R\x06window\x88\x01\x01B\n" +
 	"\n" +
-	"\b_encoder\"\xa7\x02\n" +
+	"\b_encoderB\t\n" +
+	"\a_window\"\xa7\x02\n" +
 	"\tImageInfo\x12-\n" +
 	"\x06format\x18\x01 \x01(\x0e2\x15.assay.v1.ImageFormatR\x06format\x12!\n" +
 	"\fpixel_format\x18\x02 \x01(\rR\vpixelFormat\x12\x14\n" +
@@ -1963,11 +1974,12 @@ var file_assay_v1_results_proto_goTypes = []any{
 	(*Judgement)(nil),                  // 19: assay.v1.Judgement
 	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
 	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
-	(ImageFormat)(0),                   // 22: assay.v1.ImageFormat
-	(ImageState)(0),                    // 23: assay.v1.ImageState
-	(Verdict)(0),                       // 24: assay.v1.Verdict
-	(Source)(0),                        // 25: assay.v1.Source
-	(*Box)(nil),                        // 26: assay.v1.Box
+	(*BeltWindow)(nil),                 // 22: assay.v1.BeltWindow
+	(ImageFormat)(0),                   // 23: assay.v1.ImageFormat
+	(ImageState)(0),                    // 24: assay.v1.ImageState
+	(Verdict)(0),                       // 25: assay.v1.Verdict
+	(Source)(0),                        // 26: assay.v1.Source
+	(*Box)(nil),                        // 27: assay.v1.Box
 }
 var file_assay_v1_results_proto_depIdxs = []int32{
 	17, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
@@ -1981,41 +1993,42 @@ var file_assay_v1_results_proto_depIdxs = []int32{
 	20, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
 	20, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
 	21, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
-	22, // 11: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
-	23, // 12: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
-	24, // 13: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
-	25, // 14: assay.v1.Announcement.source:type_name -> assay.v1.Source
-	20, // 15: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
-	0,  // 16: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
-	20, // 17: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
-	26, // 18: assay.v1.Disposition.box:type_name -> assay.v1.Box
-	0,  // 19: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
-	26, // 20: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
-	7,  // 21: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	2,  // 22: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
-	17, // 23: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
-	2,  // 24: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
-	24, // 25: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
-	20, // 26: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
-	20, // 27: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 28: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
-	12, // 29: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 30: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
-	12, // 31: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 32: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
-	10, // 33: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
-	13, // 34: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
-	15, // 35: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
-	8,  // 36: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
-	11, // 37: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
-	14, // 38: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
-	16, // 39: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
-	9,  // 40: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
-	37, // [37:41] is the sub-list for method output_type
-	33, // [33:37] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	22, // 11: assay.v1.FrameInfo.window:type_name -> assay.v1.BeltWindow
+	23, // 12: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
+	24, // 13: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
+	25, // 14: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
+	26, // 15: assay.v1.Announcement.source:type_name -> assay.v1.Source
+	20, // 16: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
+	0,  // 17: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
+	20, // 18: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
+	27, // 19: assay.v1.Disposition.box:type_name -> assay.v1.Box
+	0,  // 20: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
+	27, // 21: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
+	7,  // 22: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	2,  // 23: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
+	17, // 24: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
+	2,  // 25: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
+	25, // 26: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
+	20, // 27: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
+	20, // 28: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 29: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
+	12, // 30: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 31: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
+	12, // 32: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 33: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
+	10, // 34: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
+	13, // 35: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
+	15, // 36: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
+	8,  // 37: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
+	11, // 38: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
+	14, // 39: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
+	16, // 40: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
+	9,  // 41: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
+	38, // [38:42] is the sub-list for method output_type
+	34, // [34:38] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_results_proto_init() }

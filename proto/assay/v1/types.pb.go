@@ -1759,8 +1759,10 @@ type ImageStats struct {
 	// The factor by which the image was shrunk before it was measured, as in a recipe's image.sharpness_scale. It is 0 if
 	// the record does not say.
 	SharpnessScale int32 `protobuf:"varint,12,opt,name=sharpness_scale,json=sharpnessScale,proto3" json:"sharpness_scale,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if the image is the window of a belt, and a border hides some of its part.
+	PartIsCut     bool `protobuf:"varint,13,opt,name=part_is_cut,json=partIsCut,proto3" json:"part_is_cut,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImageStats) Reset() {
@@ -1875,6 +1877,13 @@ func (x *ImageStats) GetSharpnessScale() int32 {
 		return x.SharpnessScale
 	}
 	return 0
+}
+
+func (x *ImageStats) GetPartIsCut() bool {
+	if x != nil {
+		return x.PartIsCut
+	}
+	return false
 }
 
 // The time that a frame spent in each stage on the judging node.
@@ -2142,7 +2151,10 @@ type Judgement struct {
 	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	// True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has
 	// confirmed the defect. The frame still enters the review queue for any other cause, such as a hold.
-	EjectOnly     bool `protobuf:"varint,23,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
+	EjectOnly bool `protobuf:"varint,23,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
+	// The graph of the model that ran, such as "default" or "int8". With several models, the names are joined like those
+	// in `model`. Empty if no model ran.
+	Variant       *string `protobuf:"bytes,30,opt,name=variant,proto3,oneof" json:"variant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2315,6 +2327,13 @@ func (x *Judgement) GetEjectOnly() bool {
 		return x.EjectOnly
 	}
 	return false
+}
+
+func (x *Judgement) GetVariant() string {
+	if x != nil && x.Variant != nil {
+		return *x.Variant
+	}
+	return ""
 }
 
 // The verdict that currently applies to a frame, after any operator decisions, with its source and reason.
@@ -2626,6 +2645,251 @@ func (x *Problem) GetText() string {
 	return ""
 }
 
+// The size of an image in pixels.
+type PixelSize struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Width         int32                  `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"`
+	Height        int32                  `protobuf:"varint,2,opt,name=height,proto3" json:"height,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PixelSize) Reset() {
+	*x = PixelSize{}
+	mi := &file_assay_v1_types_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PixelSize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PixelSize) ProtoMessage() {}
+
+func (x *PixelSize) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PixelSize.ProtoReflect.Descriptor instead.
+func (*PixelSize) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *PixelSize) GetWidth() int32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *PixelSize) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+// How a camera without a trigger gives each moving part one record. All positions and sizes are in pixels of the
+// camera's frame. See docs/how-to/belt.md.
+type Belt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size of the camera's frames.
+	Frame *PixelSize `protobuf:"bytes,1,opt,name=frame,proto3" json:"frame,omitempty"`
+	// The area in which parts are followed.
+	Box *Box `protobuf:"bytes,2,opt,name=box,proto3" json:"box,omitempty"`
+	// The way in which the parts move: right, left, down or up.
+	Direction string `protobuf:"bytes,3,opt,name=direction,proto3" json:"direction,omitempty"`
+	// A part is judged once its centre has passed this x coordinate, or this y coordinate if the parts move up or down.
+	Line float64 `protobuf:"fixed64,4,opt,name=line,proto3" json:"line,omitempty"`
+	// The belt's highest speed in pixels per second.
+	MaxSpeed float64 `protobuf:"fixed64,5,opt,name=max_speed,json=maxSpeed,proto3" json:"max_speed,omitempty"`
+	// The size of a usual part's box.
+	Part *PixelSize `protobuf:"bytes,6,opt,name=part,proto3" json:"part,omitempty"`
+	// The size of the window that is cut out around each part.
+	Window *PixelSize `protobuf:"bytes,7,opt,name=window,proto3" json:"window,omitempty"`
+	// The size to which `box` is shrunk for the detector.
+	SmallFrame    *PixelSize `protobuf:"bytes,8,opt,name=small_frame,json=smallFrame,proto3" json:"small_frame,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Belt) Reset() {
+	*x = Belt{}
+	mi := &file_assay_v1_types_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Belt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Belt) ProtoMessage() {}
+
+func (x *Belt) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Belt.ProtoReflect.Descriptor instead.
+func (*Belt) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Belt) GetFrame() *PixelSize {
+	if x != nil {
+		return x.Frame
+	}
+	return nil
+}
+
+func (x *Belt) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *Belt) GetDirection() string {
+	if x != nil {
+		return x.Direction
+	}
+	return ""
+}
+
+func (x *Belt) GetLine() float64 {
+	if x != nil {
+		return x.Line
+	}
+	return 0
+}
+
+func (x *Belt) GetMaxSpeed() float64 {
+	if x != nil {
+		return x.MaxSpeed
+	}
+	return 0
+}
+
+func (x *Belt) GetPart() *PixelSize {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
+func (x *Belt) GetWindow() *PixelSize {
+	if x != nil {
+		return x.Window
+	}
+	return nil
+}
+
+func (x *Belt) GetSmallFrame() *PixelSize {
+	if x != nil {
+		return x.SmallFrame
+	}
+	return nil
+}
+
+// Says where a part lay on its belt. The part's image is a window that was cut from the camera's frame.
+type BeltWindow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The part's box in pixels of the window. The checks have seen nothing outside it.
+	Part *Box `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
+	// The same box in pixels of the camera's frame.
+	Place *Box `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"`
+	// True if a border hides some of the part, which then gets at least REVIEW.
+	Cut bool `protobuf:"varint,3,opt,name=cut,proto3" json:"cut,omitempty"`
+	// The frame's time stamp in a video file. Absent for a live camera, and for a video's first frame.
+	VideoTime *durationpb.Duration `protobuf:"bytes,4,opt,name=video_time,json=videoTime,proto3" json:"video_time,omitempty"`
+	// The window's top left corner in pixels of the camera's frame.
+	Origin        *Point `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeltWindow) Reset() {
+	*x = BeltWindow{}
+	mi := &file_assay_v1_types_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeltWindow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeltWindow) ProtoMessage() {}
+
+func (x *BeltWindow) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeltWindow.ProtoReflect.Descriptor instead.
+func (*BeltWindow) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *BeltWindow) GetPart() *Box {
+	if x != nil {
+		return x.Part
+	}
+	return nil
+}
+
+func (x *BeltWindow) GetPlace() *Box {
+	if x != nil {
+		return x.Place
+	}
+	return nil
+}
+
+func (x *BeltWindow) GetCut() bool {
+	if x != nil {
+		return x.Cut
+	}
+	return false
+}
+
+func (x *BeltWindow) GetVideoTime() *durationpb.Duration {
+	if x != nil {
+		return x.VideoTime
+	}
+	return nil
+}
+
+func (x *BeltWindow) GetOrigin() *Point {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
 var File_assay_v1_types_proto protoreflect.FileDescriptor
 
 const file_assay_v1_types_proto_rawDesc = "" +
@@ -2757,7 +3021,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03png\x18\x01 \x01(\fR\x03png\x12!\n" +
 	"\x04area\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04area\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x04 \x01(\x01R\x04high\"\xdb\x02\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\xfb\x02\n" +
 	"\n" +
 	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -2772,7 +3036,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04pose\x18\n" +
 	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\x12\x1c\n" +
 	"\tmisshapen\x18\v \x01(\bR\tmisshapen\x12'\n" +
-	"\x0fsharpness_scale\x18\f \x01(\x05R\x0esharpnessScale\"\xcc\x03\n" +
+	"\x0fsharpness_scale\x18\f \x01(\x05R\x0esharpnessScale\x12\x1e\n" +
+	"\vpart_is_cut\x18\r \x01(\bR\tpartIsCut\"\xcc\x03\n" +
 	"\aTimings\x123\n" +
 	"\areceive\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\areceive\x12/\n" +
 	"\x05queue\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05queue\x121\n" +
@@ -2789,7 +3054,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xa3\x06\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xce\x06\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -2814,8 +3079,11 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x11spot_check_chance\x18\x10 \x01(\x01R\x0fspotCheckChance\x12,\n" +
 	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"eject_only\x18\x17 \x01(\bR\tejectOnlyB\b\n" +
-	"\x06_cause\"\x81\x01\n" +
+	"eject_only\x18\x17 \x01(\bR\tejectOnly\x12\x1d\n" +
+	"\avariant\x18\x1e \x01(\tH\x01R\avariant\x88\x01\x01B\b\n" +
+	"\x06_causeB\n" +
+	"\n" +
+	"\b_variant\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
@@ -2840,7 +3108,28 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x1a9\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*[\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"9\n" +
+	"\tPixelSize\x12\x14\n" +
+	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18\x02 \x01(\x05R\x06height\"\xad\x02\n" +
+	"\x04Belt\x12)\n" +
+	"\x05frame\x18\x01 \x01(\v2\x13.assay.v1.PixelSizeR\x05frame\x12\x1f\n" +
+	"\x03box\x18\x02 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x1c\n" +
+	"\tdirection\x18\x03 \x01(\tR\tdirection\x12\x12\n" +
+	"\x04line\x18\x04 \x01(\x01R\x04line\x12\x1b\n" +
+	"\tmax_speed\x18\x05 \x01(\x01R\bmaxSpeed\x12'\n" +
+	"\x04part\x18\x06 \x01(\v2\x13.assay.v1.PixelSizeR\x04part\x12+\n" +
+	"\x06window\x18\a \x01(\v2\x13.assay.v1.PixelSizeR\x06window\x124\n" +
+	"\vsmall_frame\x18\b \x01(\v2\x13.assay.v1.PixelSizeR\n" +
+	"smallFrame\"\xc9\x01\n" +
+	"\n" +
+	"BeltWindow\x12!\n" +
+	"\x04part\x18\x01 \x01(\v2\r.assay.v1.BoxR\x04part\x12#\n" +
+	"\x05place\x18\x02 \x01(\v2\r.assay.v1.BoxR\x05place\x12\x10\n" +
+	"\x03cut\x18\x03 \x01(\bR\x03cut\x128\n" +
+	"\n" +
+	"video_time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tvideoTime\x12'\n" +
+	"\x06origin\x18\x05 \x01(\v2\x0f.assay.v1.PointR\x06origin*[\n" +
 	"\aVerdict\x12\x18\n" +
 	"\x14VERDICT_UNDETERMINED\x10\x00\x12\x10\n" +
 	"\fVERDICT_PASS\x10\x01\x12\x12\n" +
@@ -2883,7 +3172,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2915,10 +3204,13 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*StationHolder)(nil),         // 27: assay.v1.StationHolder
 	(*Rate)(nil),                  // 28: assay.v1.Rate
 	(*Problem)(nil),               // 29: assay.v1.Problem
-	nil,                           // 30: assay.v1.CodeReading.ProductEntry
-	nil,                           // 31: assay.v1.Problem.ParamsEntry
-	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
+	(*PixelSize)(nil),             // 30: assay.v1.PixelSize
+	(*Belt)(nil),                  // 31: assay.v1.Belt
+	(*BeltWindow)(nil),            // 32: assay.v1.BeltWindow
+	nil,                           // 33: assay.v1.CodeReading.ProductEntry
+	nil,                           // 34: assay.v1.Problem.ParamsEntry
+	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -2947,17 +3239,17 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	13, // 23: assay.v1.ObjectResult.class_evidence:type_name -> assay.v1.ClassEvidence
 	15, // 24: assay.v1.Edge.from:type_name -> assay.v1.Point
 	15, // 25: assay.v1.Edge.to:type_name -> assay.v1.Point
-	30, // 26: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	33, // 26: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
 	6,  // 27: assay.v1.Heatmap.area:type_name -> assay.v1.Box
 	18, // 28: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	32, // 29: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	32, // 30: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	32, // 31: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	32, // 32: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	32, // 33: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	32, // 34: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	32, // 35: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	32, // 36: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	35, // 29: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	35, // 30: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	35, // 31: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	35, // 32: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	35, // 33: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	35, // 34: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	35, // 35: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	35, // 36: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
 	2,  // 37: assay.v1.Judgement.role:type_name -> assay.v1.Role
 	0,  // 38: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 39: assay.v1.Judgement.source:type_name -> assay.v1.Source
@@ -2966,19 +3258,28 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	23, // 42: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	24, // 43: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	22, // 44: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	33, // 45: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	36, // 45: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	20, // 46: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
 	11, // 47: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
 	17, // 48: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
 	29, // 49: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
 	0,  // 50: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
 	1,  // 51: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	31, // 52: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
-	53, // [53:53] is the sub-list for method output_type
-	53, // [53:53] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	34, // 52: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
+	30, // 53: assay.v1.Belt.frame:type_name -> assay.v1.PixelSize
+	6,  // 54: assay.v1.Belt.box:type_name -> assay.v1.Box
+	30, // 55: assay.v1.Belt.part:type_name -> assay.v1.PixelSize
+	30, // 56: assay.v1.Belt.window:type_name -> assay.v1.PixelSize
+	30, // 57: assay.v1.Belt.small_frame:type_name -> assay.v1.PixelSize
+	6,  // 58: assay.v1.BeltWindow.part:type_name -> assay.v1.Box
+	6,  // 59: assay.v1.BeltWindow.place:type_name -> assay.v1.Box
+	35, // 60: assay.v1.BeltWindow.video_time:type_name -> google.protobuf.Duration
+	15, // 61: assay.v1.BeltWindow.origin:type_name -> assay.v1.Point
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2997,7 +3298,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   27,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

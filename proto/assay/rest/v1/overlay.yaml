@@ -201,7 +201,7 @@ tags:
       Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with
       the operators' decisions. Any other set is named RECIPE:LABEL.
   - name: Products
-    services: [ProductService, CollectionService, ProductArchiveService]
+    services: [ProductService, CollectionService, BeltTeachingService, ProductArchiveService]
     description: Models that are taught from good images, and improved with operator decisions.
   - name: Sessions
     description: Logins of the review page. A program uses an API key instead.
