@@ -111,4 +111,6 @@ type CameraReport struct {
 	Settings CameraSettings `json:"settings,omitempty"`
 	// AutoBrightness is true if the camera adjusts its exposure or gain by itself.
 	AutoBrightness bool `json:"auto_brightness,omitempty"`
+	// WatchesBelt is true if the camera has asked for boxes within the last seconds.
+	WatchesBelt bool `json:"watches_belt,omitempty"`
 }

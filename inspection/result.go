@@ -214,6 +214,7 @@ type EffectiveVerdict struct {
 //   - Announcement alone, to record a verdict that was sent to the line.
 //   - Gap, to record lost frames.
 //   - Request, to record that a part is about to be inspected.
+//   - Unobserved, to record an unobserved period of a belt. Key is then the period's, and names no frame.
 type Entry struct {
 	Key FrameKey `json:"Key"`
 	// Frame is set to create a new result. The pixels in Frame.Image.Data are stored separately.
@@ -226,6 +227,8 @@ type Entry struct {
 	Announcement *Announcement `json:"Announcement"`
 	Gap          *Gap          `json:"Drop"`
 	Request      *OpenRequest  `json:"Request,omitempty"`
+
+	Unobserved *UnobservedPeriod `json:"Unobserved,omitempty"`
 	// Simulated is true if the entry belongs to a simulated frame. The flag is needed because the entry may reach the
 	// store before the frame does.
 	Simulated bool `json:"Simulated"`

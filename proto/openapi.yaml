@@ -10046,7 +10046,7 @@ components:
           description: A UUID that stays the same from raising to clearing.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected or rollback_passes_defects. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected, rollback_passes_defects or unobserved. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -20745,6 +20745,10 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/StatsGroup'
+        unobserved:
+          allOf:
+            - $ref: '#/components/schemas/UnobservedSummary'
+          description: The times in which parts on a belt may have been missed or counted twice. They change no other figure. Absent if there is no such time.
       description: Production statistics for a time range. Over HTTP, times are given in the plant's time zone.
       required:
         - from
@@ -22277,6 +22281,69 @@ components:
         - unit
         - good
         - classes
+    UnobservedPeriod:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        camera:
+          type: string
+        recipe:
+          type: string
+        lot:
+          type: string
+          description: The lot that was running when the period began.
+        from:
+          type: string
+          format: date-time
+          nullable: true
+        to:
+          type: string
+          format: date-time
+          nullable: true
+        reason:
+          type: string
+          description: LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others.
+        detail:
+          type: string
+          description: Explains the reason to a person.
+        videoSeconds:
+          type: number
+          description: The time stamp at which the period begins in a video file. Absent for a live camera.
+          format: double
+      description: A time in which a part could have crossed a belt's line unseen, or twice. Its `to` grows for as long as the cause lasts.
+      required:
+        - line
+        - station
+        - camera
+        - recipe
+        - lot
+        - from
+        - to
+        - reason
+        - detail
+    UnobservedSummary:
+      type: object
+      properties:
+        count:
+          type: integer
+          format: int64
+        seconds:
+          type: number
+          description: The time that the periods have in common with the report's time range.
+          format: double
+        periods:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnobservedPeriod'
+          description: The latest 100 periods, newest first. Ask for an earlier time range to get more.
+      description: Sums up the unobserved periods that overlap a report's time range.
+      required:
+        - count
+        - seconds
+        - periods
     UnprovenRecipe:
       type: object
       properties:

@@ -168,5 +168,5 @@ func (c *wireReader) readFrame(rest []byte, image *span) ([]byte, error) {
 
 // isRequestMember reports whether num is a field of InspectRequest's oneof other than the frame.
 func isRequestMember(num protowire.Number) bool {
-	return num >= 1 && num <= 5 && num != requestFrameField
+	return num >= 1 && num <= 6 && num != requestFrameField
 }

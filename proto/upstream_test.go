@@ -179,8 +179,8 @@ func TestUpstreamFieldNumbersMatchDescriptors(t *testing.T) {
 		t.Errorf("Frame.image has number %d, the codec looks for 15", got)
 	}
 	members := request.Oneofs().ByName("message").Fields()
-	if members.Len() != 5 || members.Len() != request.Fields().Len() {
-		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5",
+	if members.Len() != 6 || members.Len() != request.Fields().Len() {
+		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 6",
 			request.Fields().Len(), members.Len())
 	}
 }

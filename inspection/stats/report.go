@@ -109,7 +109,8 @@ type Sum struct {
 
 // Sums are a store's answer to a Query.
 type Sums struct {
-	Rows []Sum
+	Rows       []Sum
+	Unobserved Unobserved
 }
 
 // Figures are the statistics of one group in a report, or of the whole report. Each yield or share is a fraction from 0
@@ -189,6 +190,8 @@ type Report struct {
 	Now    time.Time `json:"now"`
 	Total  Figures   `json:"total"`
 	Groups []*Group  `json:"groups"`
+	// Unobserved is nil unless an unobserved period overlaps the time range.
+	Unobserved *Unobserved `json:"unobserved,omitempty"`
 }
 
 // Report builds the report for q from the store's sums. Periods and lots are sorted by time. Classes, locations and
@@ -200,6 +203,8 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		To:     c.local(to),
 		Now:    c.local(now),
 		Groups: []*Group{},
+
+		Unobserved: c.localUnobserved(sums.Unobserved),
 	}
 	type identity struct {
 		Key

@@ -3995,7 +3995,7 @@ export interface components {
         Alarm: {
             /** @description A UUID that stays the same from raising to clearing. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected or rollback_passes_defects. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected, rollback_passes_defects or unobserved. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all stations. */
@@ -9932,6 +9932,8 @@ export interface components {
             now: string;
             total: components["schemas"]["StatsFigures"];
             groups: components["schemas"]["StatsGroup"][];
+            /** @description The times in which parts on a belt may have been missed or counted twice. They change no other figure. Absent if there is no such time. */
+            unobserved?: components["schemas"]["UnobservedSummary"];
         };
         /** @description A station that cannot pass any part at the moment, not even a good one. */
         StoppedStation: {
@@ -10807,6 +10809,40 @@ export interface components {
             /** @description The classes of the defects found in this unit, except those that an operator dismissed. */
             classes: string[];
         };
+        /** @description A time in which a part could have crossed a belt's line unseen, or twice. Its `to` grows for as long as the cause lasts. */
+        UnobservedPeriod: {
+            line: string;
+            station: string;
+            camera: string;
+            recipe: string;
+            /** @description The lot that was running when the period began. */
+            lot: string;
+            /** Format: date-time */
+            from: string | null;
+            /** Format: date-time */
+            to: string | null;
+            /** @description LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others. */
+            reason: string;
+            /** @description Explains the reason to a person. */
+            detail: string;
+            /**
+             * Format: double
+             * @description The time stamp at which the period begins in a video file. Absent for a live camera.
+             */
+            videoSeconds?: number;
+        };
+        /** @description Sums up the unobserved periods that overlap a report's time range. */
+        UnobservedSummary: {
+            /** Format: int64 */
+            count: number;
+            /**
+             * Format: double
+             * @description The time that the periods have in common with the report's time range.
+             */
+            seconds: number;
+            /** @description The latest 100 periods, newest first. Ask for an earlier time range to get more. */
+            periods: components["schemas"]["UnobservedPeriod"][];
+        };
         /** @description A recipe that has not yet shown that it can detect a defect in a fair test. */
         UnprovenRecipe: {
             name: string;
@@ -11622,6 +11658,8 @@ export type UnconfirmedImage = components['schemas']['UnconfirmedImage'];
 export type UnconfirmedRegion = components['schemas']['UnconfirmedRegion'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
+export type UnobservedPeriod = components['schemas']['UnobservedPeriod'];
+export type UnobservedSummary = components['schemas']['UnobservedSummary'];
 export type UnprovenRecipe = components['schemas']['UnprovenRecipe'];
 export type UpdateTestItemsRequest = components['schemas']['UpdateTestItemsRequest'];
 export type UpdateTestItemsResponse = components['schemas']['UpdateTestItemsResponse'];

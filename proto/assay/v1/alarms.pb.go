@@ -80,8 +80,8 @@ type Alarm struct {
 	// A UUID that stays the same from raising to clearing.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing,
-	// challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected or
-	// rollback_passes_defects. Later versions may add kinds.
+	// challenge_overdue, challenge_failed, camera_away, value_drift, not_judged, low_yield, expiry_corrected,
+	// rollback_passes_defects or unobserved. Later versions may add kinds.
 	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// The affected line and station. Both are empty for disk_space and consumer_failing alarms, which concern all

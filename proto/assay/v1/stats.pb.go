@@ -139,12 +139,15 @@ func (x *GetStatsRequest) GetLot() string {
 
 // Production statistics for a time range. Over HTTP, times are given in the plant's time zone.
 type StatsReport struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	To            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
-	Now           *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=now,proto3" json:"now,omitempty"`
-	Total         *StatsFigures          `protobuf:"bytes,4,opt,name=total,proto3" json:"total,omitempty"`
-	Groups        []*StatsGroup          `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	From   *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	To     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	Now    *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=now,proto3" json:"now,omitempty"`
+	Total  *StatsFigures          `protobuf:"bytes,4,opt,name=total,proto3" json:"total,omitempty"`
+	Groups []*StatsGroup          `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	// The times in which parts on a belt may have been missed or counted twice. They change no other figure. Absent if
+	// there is no such time.
+	Unobserved    *UnobservedSummary `protobuf:"bytes,6,opt,name=unobserved,proto3,oneof" json:"unobserved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -214,6 +217,198 @@ func (x *StatsReport) GetGroups() []*StatsGroup {
 	return nil
 }
 
+func (x *StatsReport) GetUnobserved() *UnobservedSummary {
+	if x != nil {
+		return x.Unobserved
+	}
+	return nil
+}
+
+// Sums up the unobserved periods that overlap a report's time range.
+type UnobservedSummary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Count uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// The time that the periods have in common with the report's time range.
+	Seconds float64 `protobuf:"fixed64,2,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// The latest 100 periods, newest first. Ask for an earlier time range to get more.
+	Periods       []*UnobservedPeriod `protobuf:"bytes,3,rep,name=periods,proto3" json:"periods,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnobservedSummary) Reset() {
+	*x = UnobservedSummary{}
+	mi := &file_assay_v1_stats_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnobservedSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnobservedSummary) ProtoMessage() {}
+
+func (x *UnobservedSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_stats_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnobservedSummary.ProtoReflect.Descriptor instead.
+func (*UnobservedSummary) Descriptor() ([]byte, []int) {
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *UnobservedSummary) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *UnobservedSummary) GetSeconds() float64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *UnobservedSummary) GetPeriods() []*UnobservedPeriod {
+	if x != nil {
+		return x.Periods
+	}
+	return nil
+}
+
+// A time in which a part could have crossed a belt's line unseen, or twice. Its `to` grows for as long as the cause
+// lasts.
+type UnobservedPeriod struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	Camera  string                 `protobuf:"bytes,3,opt,name=camera,proto3" json:"camera,omitempty"`
+	Recipe  string                 `protobuf:"bytes,4,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	// The lot that was running when the period began.
+	Lot  string                 `protobuf:"bytes,5,opt,name=lot,proto3" json:"lot,omitempty"`
+	From *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
+	To   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
+	// LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others.
+	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Explains the reason to a person.
+	Detail string `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`
+	// The time stamp at which the period begins in a video file. Absent for a live camera.
+	VideoSeconds  *float64 `protobuf:"fixed64,10,opt,name=video_seconds,json=videoSeconds,proto3,oneof" json:"video_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnobservedPeriod) Reset() {
+	*x = UnobservedPeriod{}
+	mi := &file_assay_v1_stats_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnobservedPeriod) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnobservedPeriod) ProtoMessage() {}
+
+func (x *UnobservedPeriod) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_stats_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnobservedPeriod.ProtoReflect.Descriptor instead.
+func (*UnobservedPeriod) Descriptor() ([]byte, []int) {
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *UnobservedPeriod) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetCamera() string {
+	if x != nil {
+		return x.Camera
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetLot() string {
+	if x != nil {
+		return x.Lot
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetFrom() *timestamppb.Timestamp {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *UnobservedPeriod) GetTo() *timestamppb.Timestamp {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *UnobservedPeriod) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *UnobservedPeriod) GetVideoSeconds() float64 {
+	if x != nil && x.VideoSeconds != nil {
+		return *x.VideoSeconds
+	}
+	return 0
+}
+
 // Counts and rates for a set of parts. Each rate is from 0 to 1, or null if its denominator is zero.
 type StatsFigures struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -237,7 +432,7 @@ type StatsFigures struct {
 
 func (x *StatsFigures) Reset() {
 	*x = StatsFigures{}
-	mi := &file_assay_v1_stats_proto_msgTypes[2]
+	mi := &file_assay_v1_stats_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -249,7 +444,7 @@ func (x *StatsFigures) String() string {
 func (*StatsFigures) ProtoMessage() {}
 
 func (x *StatsFigures) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[2]
+	mi := &file_assay_v1_stats_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -262,7 +457,7 @@ func (x *StatsFigures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsFigures.ProtoReflect.Descriptor instead.
 func (*StatsFigures) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StatsFigures) GetParts() *PartCounts {
@@ -377,7 +572,7 @@ type StatsGroup struct {
 
 func (x *StatsGroup) Reset() {
 	*x = StatsGroup{}
-	mi := &file_assay_v1_stats_proto_msgTypes[3]
+	mi := &file_assay_v1_stats_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +584,7 @@ func (x *StatsGroup) String() string {
 func (*StatsGroup) ProtoMessage() {}
 
 func (x *StatsGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[3]
+	mi := &file_assay_v1_stats_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +597,7 @@ func (x *StatsGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsGroup.ProtoReflect.Descriptor instead.
 func (*StatsGroup) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StatsGroup) GetLine() string {
@@ -601,7 +796,7 @@ type ClassCounts struct {
 
 func (x *ClassCounts) Reset() {
 	*x = ClassCounts{}
-	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	mi := &file_assay_v1_stats_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -613,7 +808,7 @@ func (x *ClassCounts) String() string {
 func (*ClassCounts) ProtoMessage() {}
 
 func (x *ClassCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[4]
+	mi := &file_assay_v1_stats_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -626,7 +821,7 @@ func (x *ClassCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassCounts.ProtoReflect.Descriptor instead.
 func (*ClassCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ClassCounts) GetRegions() uint32 {
@@ -668,7 +863,7 @@ type PartCounts struct {
 
 func (x *PartCounts) Reset() {
 	*x = PartCounts{}
-	mi := &file_assay_v1_stats_proto_msgTypes[5]
+	mi := &file_assay_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +875,7 @@ func (x *PartCounts) String() string {
 func (*PartCounts) ProtoMessage() {}
 
 func (x *PartCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[5]
+	mi := &file_assay_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +888,7 @@ func (x *PartCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartCounts.ProtoReflect.Descriptor instead.
 func (*PartCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PartCounts) GetPass() uint32 {
@@ -780,7 +975,7 @@ type DefectCounts struct {
 
 func (x *DefectCounts) Reset() {
 	*x = DefectCounts{}
-	mi := &file_assay_v1_stats_proto_msgTypes[6]
+	mi := &file_assay_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -792,7 +987,7 @@ func (x *DefectCounts) String() string {
 func (*DefectCounts) ProtoMessage() {}
 
 func (x *DefectCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[6]
+	mi := &file_assay_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -805,7 +1000,7 @@ func (x *DefectCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DefectCounts.ProtoReflect.Descriptor instead.
 func (*DefectCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DefectCounts) GetUndecided() uint32 {
@@ -852,7 +1047,7 @@ type AnswerTimes struct {
 
 func (x *AnswerTimes) Reset() {
 	*x = AnswerTimes{}
-	mi := &file_assay_v1_stats_proto_msgTypes[7]
+	mi := &file_assay_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +1059,7 @@ func (x *AnswerTimes) String() string {
 func (*AnswerTimes) ProtoMessage() {}
 
 func (x *AnswerTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[7]
+	mi := &file_assay_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +1072,7 @@ func (x *AnswerTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerTimes.ProtoReflect.Descriptor instead.
 func (*AnswerTimes) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AnswerTimes) GetCount() uint32 {
@@ -923,7 +1118,7 @@ type ControlLimits struct {
 
 func (x *ControlLimits) Reset() {
 	*x = ControlLimits{}
-	mi := &file_assay_v1_stats_proto_msgTypes[8]
+	mi := &file_assay_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1130,7 @@ func (x *ControlLimits) String() string {
 func (*ControlLimits) ProtoMessage() {}
 
 func (x *ControlLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stats_proto_msgTypes[8]
+	mi := &file_assay_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1143,7 @@ func (x *ControlLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlLimits.ProtoReflect.Descriptor instead.
 func (*ControlLimits) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ControlLimits) GetLower() float64 {
@@ -993,13 +1188,34 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x04line\x18\x06 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\a \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\b \x01(\tR\x06recipe\x12\x10\n" +
-	"\x03lot\x18\t \x01(\tR\x03lot\"\xf3\x01\n" +
+	"\x03lot\x18\t \x01(\tR\x03lot\"\xc4\x02\n" +
 	"\vStatsReport\x12.\n" +
 	"\x04from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12,\n" +
 	"\x03now\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x03now\x12,\n" +
 	"\x05total\x18\x04 \x01(\v2\x16.assay.v1.StatsFiguresR\x05total\x12,\n" +
-	"\x06groups\x18\x05 \x03(\v2\x14.assay.v1.StatsGroupR\x06groups\"\xe3\x03\n" +
+	"\x06groups\x18\x05 \x03(\v2\x14.assay.v1.StatsGroupR\x06groups\x12@\n" +
+	"\n" +
+	"unobserved\x18\x06 \x01(\v2\x1b.assay.v1.UnobservedSummaryH\x00R\n" +
+	"unobserved\x88\x01\x01B\r\n" +
+	"\v_unobserved\"y\n" +
+	"\x11UnobservedSummary\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x18\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\x124\n" +
+	"\aperiods\x18\x03 \x03(\v2\x1a.assay.v1.UnobservedPeriodR\aperiods\"\xca\x02\n" +
+	"\x10UnobservedPeriod\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
+	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x16\n" +
+	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x12\x10\n" +
+	"\x03lot\x18\x05 \x01(\tR\x03lot\x12.\n" +
+	"\x04from\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
+	"\x02to\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x16\n" +
+	"\x06detail\x18\t \x01(\tR\x06detail\x12(\n" +
+	"\rvideo_seconds\x18\n" +
+	" \x01(\x01H\x00R\fvideoSeconds\x88\x01\x01B\x10\n" +
+	"\x0e_video_seconds\"\xe3\x03\n" +
 	"\fStatsFigures\x12*\n" +
 	"\x05parts\x18\x01 \x01(\v2\x14.assay.v1.PartCountsR\x05parts\x12F\n" +
 	"\x10first_pass_yield\x18\x02 \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efirstPassYield\x12J\n" +
@@ -1111,54 +1327,60 @@ func file_assay_v1_stats_proto_rawDescGZIP() []byte {
 	return file_assay_v1_stats_proto_rawDescData
 }
 
-var file_assay_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_assay_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_assay_v1_stats_proto_goTypes = []any{
 	(*GetStatsRequest)(nil),        // 0: assay.v1.GetStatsRequest
 	(*StatsReport)(nil),            // 1: assay.v1.StatsReport
-	(*StatsFigures)(nil),           // 2: assay.v1.StatsFigures
-	(*StatsGroup)(nil),             // 3: assay.v1.StatsGroup
-	(*ClassCounts)(nil),            // 4: assay.v1.ClassCounts
-	(*PartCounts)(nil),             // 5: assay.v1.PartCounts
-	(*DefectCounts)(nil),           // 6: assay.v1.DefectCounts
-	(*AnswerTimes)(nil),            // 7: assay.v1.AnswerTimes
-	(*ControlLimits)(nil),          // 8: assay.v1.ControlLimits
-	(*timestamppb.Timestamp)(nil),  // 9: google.protobuf.Timestamp
-	(*wrapperspb.DoubleValue)(nil), // 10: google.protobuf.DoubleValue
-	(*Box)(nil),                    // 11: assay.v1.Box
+	(*UnobservedSummary)(nil),      // 2: assay.v1.UnobservedSummary
+	(*UnobservedPeriod)(nil),       // 3: assay.v1.UnobservedPeriod
+	(*StatsFigures)(nil),           // 4: assay.v1.StatsFigures
+	(*StatsGroup)(nil),             // 5: assay.v1.StatsGroup
+	(*ClassCounts)(nil),            // 6: assay.v1.ClassCounts
+	(*PartCounts)(nil),             // 7: assay.v1.PartCounts
+	(*DefectCounts)(nil),           // 8: assay.v1.DefectCounts
+	(*AnswerTimes)(nil),            // 9: assay.v1.AnswerTimes
+	(*ControlLimits)(nil),          // 10: assay.v1.ControlLimits
+	(*timestamppb.Timestamp)(nil),  // 11: google.protobuf.Timestamp
+	(*wrapperspb.DoubleValue)(nil), // 12: google.protobuf.DoubleValue
+	(*Box)(nil),                    // 13: assay.v1.Box
 }
 var file_assay_v1_stats_proto_depIdxs = []int32{
-	9,  // 0: assay.v1.GetStatsRequest.at:type_name -> google.protobuf.Timestamp
-	9,  // 1: assay.v1.StatsReport.from:type_name -> google.protobuf.Timestamp
-	9,  // 2: assay.v1.StatsReport.to:type_name -> google.protobuf.Timestamp
-	9,  // 3: assay.v1.StatsReport.now:type_name -> google.protobuf.Timestamp
-	2,  // 4: assay.v1.StatsReport.total:type_name -> assay.v1.StatsFigures
-	3,  // 5: assay.v1.StatsReport.groups:type_name -> assay.v1.StatsGroup
-	5,  // 6: assay.v1.StatsFigures.parts:type_name -> assay.v1.PartCounts
-	10, // 7: assay.v1.StatsFigures.first_pass_yield:type_name -> google.protobuf.DoubleValue
-	10, // 8: assay.v1.StatsFigures.yield_after_review:type_name -> google.protobuf.DoubleValue
-	10, // 9: assay.v1.StatsFigures.failed_share:type_name -> google.protobuf.DoubleValue
-	6,  // 10: assay.v1.StatsFigures.defects:type_name -> assay.v1.DefectCounts
-	10, // 11: assay.v1.StatsFigures.false_call_share:type_name -> google.protobuf.DoubleValue
-	7,  // 12: assay.v1.StatsFigures.answers:type_name -> assay.v1.AnswerTimes
-	9,  // 13: assay.v1.StatsGroup.from:type_name -> google.protobuf.Timestamp
-	9,  // 14: assay.v1.StatsGroup.to:type_name -> google.protobuf.Timestamp
-	11, // 15: assay.v1.StatsGroup.area:type_name -> assay.v1.Box
-	5,  // 16: assay.v1.StatsGroup.parts:type_name -> assay.v1.PartCounts
-	10, // 17: assay.v1.StatsGroup.first_pass_yield:type_name -> google.protobuf.DoubleValue
-	10, // 18: assay.v1.StatsGroup.yield_after_review:type_name -> google.protobuf.DoubleValue
-	10, // 19: assay.v1.StatsGroup.failed_share:type_name -> google.protobuf.DoubleValue
-	6,  // 20: assay.v1.StatsGroup.defects:type_name -> assay.v1.DefectCounts
-	10, // 21: assay.v1.StatsGroup.false_call_share:type_name -> google.protobuf.DoubleValue
-	7,  // 22: assay.v1.StatsGroup.answers:type_name -> assay.v1.AnswerTimes
-	8,  // 23: assay.v1.StatsGroup.limits:type_name -> assay.v1.ControlLimits
-	4,  // 24: assay.v1.StatsGroup.sorted:type_name -> assay.v1.ClassCounts
-	0,  // 25: assay.v1.StatsService.GetStats:input_type -> assay.v1.GetStatsRequest
-	1,  // 26: assay.v1.StatsService.GetStats:output_type -> assay.v1.StatsReport
-	26, // [26:27] is the sub-list for method output_type
-	25, // [25:26] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	11, // 0: assay.v1.GetStatsRequest.at:type_name -> google.protobuf.Timestamp
+	11, // 1: assay.v1.StatsReport.from:type_name -> google.protobuf.Timestamp
+	11, // 2: assay.v1.StatsReport.to:type_name -> google.protobuf.Timestamp
+	11, // 3: assay.v1.StatsReport.now:type_name -> google.protobuf.Timestamp
+	4,  // 4: assay.v1.StatsReport.total:type_name -> assay.v1.StatsFigures
+	5,  // 5: assay.v1.StatsReport.groups:type_name -> assay.v1.StatsGroup
+	2,  // 6: assay.v1.StatsReport.unobserved:type_name -> assay.v1.UnobservedSummary
+	3,  // 7: assay.v1.UnobservedSummary.periods:type_name -> assay.v1.UnobservedPeriod
+	11, // 8: assay.v1.UnobservedPeriod.from:type_name -> google.protobuf.Timestamp
+	11, // 9: assay.v1.UnobservedPeriod.to:type_name -> google.protobuf.Timestamp
+	7,  // 10: assay.v1.StatsFigures.parts:type_name -> assay.v1.PartCounts
+	12, // 11: assay.v1.StatsFigures.first_pass_yield:type_name -> google.protobuf.DoubleValue
+	12, // 12: assay.v1.StatsFigures.yield_after_review:type_name -> google.protobuf.DoubleValue
+	12, // 13: assay.v1.StatsFigures.failed_share:type_name -> google.protobuf.DoubleValue
+	8,  // 14: assay.v1.StatsFigures.defects:type_name -> assay.v1.DefectCounts
+	12, // 15: assay.v1.StatsFigures.false_call_share:type_name -> google.protobuf.DoubleValue
+	9,  // 16: assay.v1.StatsFigures.answers:type_name -> assay.v1.AnswerTimes
+	11, // 17: assay.v1.StatsGroup.from:type_name -> google.protobuf.Timestamp
+	11, // 18: assay.v1.StatsGroup.to:type_name -> google.protobuf.Timestamp
+	13, // 19: assay.v1.StatsGroup.area:type_name -> assay.v1.Box
+	7,  // 20: assay.v1.StatsGroup.parts:type_name -> assay.v1.PartCounts
+	12, // 21: assay.v1.StatsGroup.first_pass_yield:type_name -> google.protobuf.DoubleValue
+	12, // 22: assay.v1.StatsGroup.yield_after_review:type_name -> google.protobuf.DoubleValue
+	12, // 23: assay.v1.StatsGroup.failed_share:type_name -> google.protobuf.DoubleValue
+	8,  // 24: assay.v1.StatsGroup.defects:type_name -> assay.v1.DefectCounts
+	12, // 25: assay.v1.StatsGroup.false_call_share:type_name -> google.protobuf.DoubleValue
+	9,  // 26: assay.v1.StatsGroup.answers:type_name -> assay.v1.AnswerTimes
+	10, // 27: assay.v1.StatsGroup.limits:type_name -> assay.v1.ControlLimits
+	6,  // 28: assay.v1.StatsGroup.sorted:type_name -> assay.v1.ClassCounts
+	0,  // 29: assay.v1.StatsService.GetStats:input_type -> assay.v1.GetStatsRequest
+	1,  // 30: assay.v1.StatsService.GetStats:output_type -> assay.v1.StatsReport
+	30, // [30:31] is the sub-list for method output_type
+	29, // [29:30] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_stats_proto_init() }
@@ -1168,15 +1390,17 @@ func file_assay_v1_stats_proto_init() {
 	}
 	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_stats_proto_msgTypes[2].OneofWrappers = []any{}
+	file_assay_v1_stats_proto_msgTypes[1].OneofWrappers = []any{}
 	file_assay_v1_stats_proto_msgTypes[3].OneofWrappers = []any{}
+	file_assay_v1_stats_proto_msgTypes[4].OneofWrappers = []any{}
+	file_assay_v1_stats_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_stats_proto_rawDesc), len(file_assay_v1_stats_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -108,34 +108,38 @@ class InterlockAnswer(_message.Message):
     def __init__(self, allowed: bool = ..., refusal: _Optional[str] = ..., detail: _Optional[str] = ..., problem: _Optional[_Union[_types_pb2.Problem, _Mapping]] = ...) -> None: ...
 
 class InspectRequest(_message.Message):
-    __slots__ = ("hello", "frame", "announced", "dropped", "state")
+    __slots__ = ("hello", "frame", "announced", "dropped", "state", "unobserved")
     HELLO_FIELD_NUMBER: _ClassVar[int]
     FRAME_FIELD_NUMBER: _ClassVar[int]
     ANNOUNCED_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    UNOBSERVED_FIELD_NUMBER: _ClassVar[int]
     hello: Hello
     frame: Frame
     announced: Announced
     dropped: Dropped
     state: CameraState
-    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., frame: _Optional[_Union[Frame, _Mapping]] = ..., announced: _Optional[_Union[Announced, _Mapping]] = ..., dropped: _Optional[_Union[Dropped, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ...) -> None: ...
+    unobserved: Unobserved
+    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., frame: _Optional[_Union[Frame, _Mapping]] = ..., announced: _Optional[_Union[Announced, _Mapping]] = ..., dropped: _Optional[_Union[Dropped, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ..., unobserved: _Optional[_Union[Unobserved, _Mapping]] = ...) -> None: ...
 
 class InspectResponse(_message.Message):
-    __slots__ = ("welcome", "answer", "credit", "recorded", "heartbeat", "assigned")
+    __slots__ = ("welcome", "answer", "credit", "recorded", "heartbeat", "assigned", "boxes")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     ANSWER_FIELD_NUMBER: _ClassVar[int]
     CREDIT_FIELD_NUMBER: _ClassVar[int]
     RECORDED_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
+    BOXES_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     answer: Answer
     credit: Credit
     recorded: Recorded
     heartbeat: Heartbeat
     assigned: RecipeAssignment
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ...) -> None: ...
+    boxes: Boxes
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ..., boxes: _Optional[_Union[Boxes, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
     __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent", "state", "view", "simulated", "settable", "settings_view", "files", "free_running")
@@ -214,32 +218,36 @@ class Welcome(_message.Message):
     def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeSummary, _Mapping]]] = ..., heartbeat_interval: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ..., cannot_record: bool = ..., database_unreachable: bool = ..., holder: _Optional[_Union[_types_pb2.StationHolder, _Mapping]] = ...) -> None: ...
 
 class RecipeSummary(_message.Message):
-    __slots__ = ("name", "recipe", "fallback", "budget", "ready", "camera_settings")
+    __slots__ = ("name", "recipe", "fallback", "budget", "ready", "camera_settings", "belt")
     NAME_FIELD_NUMBER: _ClassVar[int]
     RECIPE_FIELD_NUMBER: _ClassVar[int]
     FALLBACK_FIELD_NUMBER: _ClassVar[int]
     BUDGET_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     CAMERA_SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    BELT_FIELD_NUMBER: _ClassVar[int]
     name: str
     recipe: _types_pb2.RecipeRef
     fallback: _types_pb2.Verdict
     budget: _duration_pb2.Duration
     ready: bool
     camera_settings: str
-    def __init__(self, name: _Optional[str] = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., fallback: _Optional[_Union[_types_pb2.Verdict, str]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., camera_settings: _Optional[str] = ...) -> None: ...
+    belt: _types_pb2.Belt
+    def __init__(self, name: _Optional[str] = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., fallback: _Optional[_Union[_types_pb2.Verdict, str]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., camera_settings: _Optional[str] = ..., belt: _Optional[_Union[_types_pb2.Belt, _Mapping]] = ...) -> None: ...
 
 class Frame(_message.Message):
-    __slots__ = ("header", "job", "shared", "image")
+    __slots__ = ("header", "job", "shared", "for_boxes", "image")
     HEADER_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
     SHARED_FIELD_NUMBER: _ClassVar[int]
+    FOR_BOXES_FIELD_NUMBER: _ClassVar[int]
     IMAGE_FIELD_NUMBER: _ClassVar[int]
     header: FrameHeader
     job: Job
     shared: SharedImage
+    for_boxes: bool
     image: bytes
-    def __init__(self, header: _Optional[_Union[FrameHeader, _Mapping]] = ..., job: _Optional[_Union[Job, _Mapping]] = ..., shared: _Optional[_Union[SharedImage, _Mapping]] = ..., image: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, header: _Optional[_Union[FrameHeader, _Mapping]] = ..., job: _Optional[_Union[Job, _Mapping]] = ..., shared: _Optional[_Union[SharedImage, _Mapping]] = ..., for_boxes: bool = ..., image: _Optional[bytes] = ...) -> None: ...
 
 class SharedImage(_message.Message):
     __slots__ = ("pool", "slot", "size")
@@ -376,6 +384,48 @@ class Dropped(_message.Message):
     sent: SendTime
     def __init__(self, first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., reason: _Optional[str] = ..., simulated: bool = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., serial: _Optional[str] = ..., recipe: _Optional[str] = ..., detail: _Optional[str] = ..., run_id: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ...) -> None: ...
 
+class Boxes(_message.Message):
+    __slots__ = ("seq", "parts", "violation", "error")
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    VIOLATION_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    seq: int
+    parts: _containers.RepeatedCompositeFieldContainer[FoundPart]
+    violation: str
+    error: str
+    def __init__(self, seq: _Optional[int] = ..., parts: _Optional[_Iterable[_Union[FoundPart, _Mapping]]] = ..., violation: _Optional[str] = ..., error: _Optional[str] = ...) -> None: ...
+
+class FoundPart(_message.Message):
+    __slots__ = ("box", "score")
+    BOX_FIELD_NUMBER: _ClassVar[int]
+    SCORE_FIELD_NUMBER: _ClassVar[int]
+    box: _types_pb2.Box
+    score: float
+    def __init__(self, box: _Optional[_Union[_types_pb2.Box, _Mapping]] = ..., score: _Optional[float] = ...) -> None: ...
+
+class Unobserved(_message.Message):
+    __slots__ = ("report", "number", "age", "duration", "video_time", "reason", "detail", "recipe", "lot")
+    REPORT_FIELD_NUMBER: _ClassVar[int]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    DURATION_FIELD_NUMBER: _ClassVar[int]
+    VIDEO_TIME_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    RECIPE_FIELD_NUMBER: _ClassVar[int]
+    LOT_FIELD_NUMBER: _ClassVar[int]
+    report: int
+    number: int
+    age: _duration_pb2.Duration
+    duration: _duration_pb2.Duration
+    video_time: _duration_pb2.Duration
+    reason: str
+    detail: str
+    recipe: str
+    lot: str
+    def __init__(self, report: _Optional[int] = ..., number: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., video_time: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., recipe: _Optional[str] = ..., lot: _Optional[str] = ...) -> None: ...
+
 class Answer(_message.Message):
     __slots__ = ("seq", "result_id", "verdict", "effective", "judgement", "recorded", "repeated", "duplicate")
     SEQ_FIELD_NUMBER: _ClassVar[int]
@@ -413,9 +463,11 @@ class Credit(_message.Message):
     def __init__(self, frames: _Optional[int] = ...) -> None: ...
 
 class Recorded(_message.Message):
-    __slots__ = ("announced", "dropped")
+    __slots__ = ("announced", "dropped", "unobserved")
     ANNOUNCED_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
+    UNOBSERVED_FIELD_NUMBER: _ClassVar[int]
     announced: _containers.RepeatedScalarFieldContainer[int]
     dropped: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, announced: _Optional[_Iterable[int]] = ..., dropped: _Optional[_Iterable[int]] = ...) -> None: ...
+    unobserved: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, announced: _Optional[_Iterable[int]] = ..., dropped: _Optional[_Iterable[int]] = ..., unobserved: _Optional[_Iterable[int]] = ...) -> None: ...

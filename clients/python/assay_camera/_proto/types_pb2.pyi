@@ -321,7 +321,7 @@ class Heatmap(_message.Message):
     def __init__(self, png: _Optional[bytes] = ..., area: _Optional[_Union[Box, _Mapping]] = ..., low: _Optional[float] = ..., high: _Optional[float] = ...) -> None: ...
 
 class ImageStats(_message.Message):
-    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen", "sharpness_scale")
+    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen", "sharpness_scale", "part_is_cut")
     WIDTH_FIELD_NUMBER: _ClassVar[int]
     HEIGHT_FIELD_NUMBER: _ClassVar[int]
     MEAN_FIELD_NUMBER: _ClassVar[int]
@@ -334,6 +334,7 @@ class ImageStats(_message.Message):
     POSE_FIELD_NUMBER: _ClassVar[int]
     MISSHAPEN_FIELD_NUMBER: _ClassVar[int]
     SHARPNESS_SCALE_FIELD_NUMBER: _ClassVar[int]
+    PART_IS_CUT_FIELD_NUMBER: _ClassVar[int]
     width: int
     height: int
     mean: float
@@ -346,7 +347,8 @@ class ImageStats(_message.Message):
     pose: Pose
     misshapen: bool
     sharpness_scale: int
-    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ..., sharpness_scale: _Optional[int] = ...) -> None: ...
+    part_is_cut: bool
+    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ..., sharpness_scale: _Optional[int] = ..., part_is_cut: bool = ...) -> None: ...
 
 class Timings(_message.Message):
     __slots__ = ("receive", "queue", "decode", "compute_input", "compute_infer", "compute_output", "forward", "commit")
@@ -389,7 +391,7 @@ class RecipeRef(_message.Message):
     def __init__(self, name: _Optional[str] = ..., revision: _Optional[int] = ..., digest: _Optional[str] = ...) -> None: ...
 
 class Judgement(_message.Message):
-    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance", "cause", "eject_only")
+    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance", "cause", "eject_only", "variant")
     ROLE_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
@@ -410,6 +412,7 @@ class Judgement(_message.Message):
     SPOT_CHECK_CHANCE_FIELD_NUMBER: _ClassVar[int]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
     EJECT_ONLY_FIELD_NUMBER: _ClassVar[int]
+    VARIANT_FIELD_NUMBER: _ClassVar[int]
     role: Role
     verdict: Verdict
     source: Source
@@ -430,7 +433,8 @@ class Judgement(_message.Message):
     spot_check_chance: float
     cause: Problem
     eject_only: bool
-    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., eject_only: bool = ...) -> None: ...
+    variant: str
+    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., eject_only: bool = ..., variant: _Optional[str] = ...) -> None: ...
 
 class EffectiveVerdict(_message.Message):
     __slots__ = ("verdict", "source", "reason")
@@ -490,3 +494,45 @@ class Problem(_message.Message):
     params: _containers.ScalarMap[str, str]
     text: str
     def __init__(self, code: _Optional[str] = ..., subject: _Optional[str] = ..., params: _Optional[_Mapping[str, str]] = ..., text: _Optional[str] = ...) -> None: ...
+
+class PixelSize(_message.Message):
+    __slots__ = ("width", "height")
+    WIDTH_FIELD_NUMBER: _ClassVar[int]
+    HEIGHT_FIELD_NUMBER: _ClassVar[int]
+    width: int
+    height: int
+    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ...) -> None: ...
+
+class Belt(_message.Message):
+    __slots__ = ("frame", "box", "direction", "line", "max_speed", "part", "window", "small_frame")
+    FRAME_FIELD_NUMBER: _ClassVar[int]
+    BOX_FIELD_NUMBER: _ClassVar[int]
+    DIRECTION_FIELD_NUMBER: _ClassVar[int]
+    LINE_FIELD_NUMBER: _ClassVar[int]
+    MAX_SPEED_FIELD_NUMBER: _ClassVar[int]
+    PART_FIELD_NUMBER: _ClassVar[int]
+    WINDOW_FIELD_NUMBER: _ClassVar[int]
+    SMALL_FRAME_FIELD_NUMBER: _ClassVar[int]
+    frame: PixelSize
+    box: Box
+    direction: str
+    line: float
+    max_speed: float
+    part: PixelSize
+    window: PixelSize
+    small_frame: PixelSize
+    def __init__(self, frame: _Optional[_Union[PixelSize, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., direction: _Optional[str] = ..., line: _Optional[float] = ..., max_speed: _Optional[float] = ..., part: _Optional[_Union[PixelSize, _Mapping]] = ..., window: _Optional[_Union[PixelSize, _Mapping]] = ..., small_frame: _Optional[_Union[PixelSize, _Mapping]] = ...) -> None: ...
+
+class BeltWindow(_message.Message):
+    __slots__ = ("part", "place", "cut", "video_time", "origin")
+    PART_FIELD_NUMBER: _ClassVar[int]
+    PLACE_FIELD_NUMBER: _ClassVar[int]
+    CUT_FIELD_NUMBER: _ClassVar[int]
+    VIDEO_TIME_FIELD_NUMBER: _ClassVar[int]
+    ORIGIN_FIELD_NUMBER: _ClassVar[int]
+    part: Box
+    place: Box
+    cut: bool
+    video_time: _duration_pb2.Duration
+    origin: Point
+    def __init__(self, part: _Optional[_Union[Box, _Mapping]] = ..., place: _Optional[_Union[Box, _Mapping]] = ..., cut: bool = ..., video_time: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., origin: _Optional[_Union[Point, _Mapping]] = ...) -> None: ...
