@@ -35,6 +35,8 @@ type decoder struct {
 	numbers   frameNumbers
 	// live is true for a camera stream, where lost frames must be reported as early as possible.
 	live bool
+	// clock gives the time stamps of a file's frames. It is zero for a camera stream.
+	clock fileClock
 	// pending lists the packets for which no image or loss has been reported yet, in decoding order.
 	pending   []pendingPacket
 	fed       bool // the codec has taken a packet since the last reset
@@ -191,6 +193,7 @@ func (d *decoder) emit() {
 	d.recovered = true
 	m := d.converter.convert(d.frame)
 	m.ID = current.id
+	m.VideoTime = d.clock.next(current.pts)
 	send(m)
 }
 
@@ -200,7 +203,7 @@ func (d *decoder) reportLoss(why error, match func(pendingPacket) bool) {
 		if !match(e) {
 			return false
 		}
-		send(child.Message{Kind: child.Lost, ID: e.id, Text: why.Error()})
+		send(child.Message{Kind: child.Lost, ID: e.id, Text: why.Error(), VideoTime: d.clock.next(e.pts)})
 		return true
 	})
 }

@@ -29,8 +29,10 @@ static double rotation(AVStream *s) {
 import "C"
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"time"
 	"unsafe"
 
 	"github.com/assay-vision/assay/internal/capture/video/child"
@@ -45,6 +47,31 @@ type file struct {
 	latest  map[C.int]C.int64_t // the time of each stream's latest packet
 	end     float64             // end time of the latest packet in any stream, in seconds
 	damaged bool
+}
+
+// defaultRate is the frame rate that FFmpeg assumes for a file that states none.
+const defaultRate = 25
+
+// fileClock turns the presentation time stamps of a file's frames into times from its first frame on.
+type fileClock struct {
+	tick, period float64 // These are the seconds of one unit of a time stamp, and of one frame at the nominal rate.
+	origin, last float64 // seconds
+	hasStarted   bool
+}
+
+// next returns the time of the next frame. A frame without a time stamp, as in a raw H.264 stream, follows the one before
+// at the nominal rate.
+func (c *fileClock) next(pts int64) time.Duration {
+	at := c.last + c.period
+	if pts != noPTS {
+		at = float64(pts) * c.tick
+	}
+	if !c.hasStarted {
+		c.origin = at
+		c.hasStarted = true
+	}
+	c.last = at
+	return time.Duration(math.Round((at - c.origin) * float64(time.Second)))
 }
 
 func readFile(r child.Request) error {
@@ -62,6 +89,7 @@ func readFile(r child.Request) error {
 		return err
 	}
 	d.converter.rotations = int(math.Round(-float64(C.rotation(f.video))/90)) & 3
+	d.clock = fileClock{tick: ratio(f.video.time_base), period: 1 / cmp.Or(f.rate(), defaultRate)}
 	send(child.Message{Kind: child.Ready, Count: int(math.Round(f.duration() * f.rate()))})
 	for packet := C.av_packet_alloc(); ; C.av_packet_unref(packet) {
 		code := C.av_read_frame(f.format, packet)

@@ -36,6 +36,8 @@ type Acquisition struct {
 	// rate.
 	Due   time.Time
 	Frame inspection.Frame
+	// VideoTime is the frame's time stamp in a video file, counted from the file's start. It is nil for other sources.
+	VideoTime *time.Duration
 	// Chunks is nil unless the acquisition comes from a GenICam camera.
 	Chunks *Chunks
 	// Live is set if the acquisition comes from a camera that cannot be paused. A Stream never blocks on a live

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
@@ -22,6 +23,8 @@ type Source struct {
 	// skip is the number of frames still to discard, because a restarted decoder begins again at the start of the file.
 	skip      int
 	crashedAt int // the 1-based frame number at which the decoder last crashed
+	// videoTime is the latest time stamp so far.
+	videoTime time.Duration
 	ended     bool
 	closed    bool
 }
@@ -84,7 +87,9 @@ func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 		return camera.Acquisition{}, io.EOF
 	}
 	s.read++
-	acq := camera.Acquisition{Name: s.config.frameName(s.read)}
+	// A lost frame can be reported out of order, but the time must not go back.
+	s.videoTime = max(s.videoTime, m.VideoTime)
+	acq := camera.Acquisition{Name: s.config.frameName(s.read), VideoTime: new(s.videoTime)}
 	if !s.config.NoSerial && !s.ended {
 		acq.Frame.Serial = acq.Name
 	}

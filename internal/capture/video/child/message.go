@@ -17,7 +17,7 @@ import (
 
 // Protocol is the only command-line argument passed to assay-video. Increase the version number whenever the message
 // format changes.
-const Protocol = "--protocol=1"
+const Protocol = "--protocol=2"
 
 // Task selects what the assay-video child process does.
 type Task string
@@ -82,6 +82,8 @@ type Message struct {
 	// Missing is set in a Lost message if no data at all arrived for the frame.
 	Missing  bool      `json:"Missing"`
 	Captured time.Time `json:"Captured,omitzero"`
+	// VideoTime is the time stamp of a file's Image or Lost frame, counted from the file's start.
+	VideoTime time.Duration `json:"VideoTime,omitzero"`
 
 	Format      inspection.ImageFormat `json:"Format,omitzero"`
 	PixelFormat inspection.PixelFormat `json:"PixelFormat"`
