@@ -31,22 +31,46 @@ func decodeJPEG(data []byte, padding int, dst *Image) error {
 // readJPEG implements decodeJPEG. If tryFast is true it tries the fast decoder in huffman.h first, and reports whether
 // that decoder succeeded.
 func readJPEG(data []byte, padding int, tryFast bool, dst *Image) (fast bool, err error) {
-	space := C.int(C.JCS_GRAYSCALE)
-	switch {
-	case dst.c == 3 && dst.rgb:
-		space = C.JCS_EXT_RGB
-	case dst.c == 3:
-		space = C.JCS_EXT_BGR
-	}
-	result := C.assay_decode_jpeg(cBytes(data), C.ulong(len(data)), cBytes(dst.buf), C.assay_jpeg_options{
+	return callLibjpeg(data, dst, C.assay_jpeg_options{
 		width:   C.uint(dst.frameW),
 		height:  C.uint(dst.frameH),
 		shrink:  C.uint(dst.frameW / dst.w),
-		space:   space,
-		scans:   maxScans,
 		padding: C.long(padding),
 		fast:    C.bool(tryFast),
 	})
+}
+
+// decodeJPEGPart shrinks a JPEG of the size `full` by 1, 2, 4 or 8, and decodes the area of the result that begins at
+// `corner` and has the size of dst. It overlooks damage below that area, so it is for display only.
+func decodeJPEGPart(data []byte, full image.Point, shrink int, corner image.Point, dst *Image) error {
+	padding, err := checkScans(data)
+	if err != nil {
+		return err
+	}
+	_, err = callLibjpeg(data, dst, C.assay_jpeg_options{
+		width:   C.uint(full.X),
+		height:  C.uint(full.Y),
+		shrink:  C.uint(shrink),
+		padding: C.long(padding),
+		fast:    C.bool(CheckFastJPEG() == nil),
+		left:    C.uint(corner.X),
+		top:     C.uint(corner.Y),
+		columns: C.uint(dst.w),
+		rows:    C.uint(dst.h),
+	})
+	return err
+}
+
+func callLibjpeg(data []byte, dst *Image, options C.assay_jpeg_options) (fast bool, err error) {
+	options.scans = maxScans
+	options.space = C.JCS_GRAYSCALE
+	switch {
+	case dst.c == 3 && dst.rgb:
+		options.space = C.JCS_EXT_RGB
+	case dst.c == 3:
+		options.space = C.JCS_EXT_BGR
+	}
+	result := C.assay_decode_jpeg(cBytes(data), C.ulong(len(data)), cBytes(dst.buf), options)
 	if result.skipped < 0 {
 		return false, fmt.Errorf("%w: JPEG does not decode: %s", inspection.ErrImage, C.GoString(&result.message[0]))
 	}

@@ -53,6 +53,8 @@ typedef struct {
   int scans;              // how many there may be
   long padding;           // bytes that may be skipped before markers
   bool fast;              // try huffman.h first
+  // Unless columns is 0, only this part of the output is decoded. The rest of the file is then not checked.
+  unsigned left, top, columns, rows;
 } assay_jpeg_options;
 
 typedef struct {
@@ -60,6 +62,23 @@ typedef struct {
   bool fast;    // huffman.h read the scan
   char message[JMSG_LENGTH_MAX];
 } assay_jpeg_result;
+
+// Reads the part that o names. The rows above it must be entropy-decoded too, but only its own columns are transformed.
+static void assay_read_part(j_decompress_ptr c, uint8_t *out, const assay_jpeg_options *o) {
+  if (o->left + o->columns > c->output_width || o->top + o->rows > c->output_height) ERREXIT(c, JERR_BAD_CROP_SPEC);
+  const unsigned margin = 2; // Upsampling the colours needs the neighbouring columns.
+  JDIMENSION first = o->left > margin ? o->left - margin : 0;
+  JDIMENSION end = o->left + o->columns + margin;
+  JDIMENSION width = (end < c->output_width ? end : c->output_width) - first;
+  size_t channels = (size_t)c->output_components;
+  JSAMPARRAY row = c->mem->alloc_sarray((j_common_ptr)c, JPOOL_IMAGE, c->output_width * (JDIMENSION)channels, 1);
+  jpeg_crop_scanline(c, &first, &width); // moves first to the start of a block
+  for (unsigned y = 0; y < o->top + o->rows; y++) {
+    jpeg_read_scanlines(c, row, 1);
+    if (y < o->top) continue;
+    memcpy(out + (y - o->top) * channels * o->columns, row[0] + (o->left - first) * channels, o->columns * channels);
+  }
+}
 
 // Decodes once: with huffman if it is not NULL and applies to the file.
 static void assay_decode_once(const uint8_t *data, unsigned long n, uint8_t *out, const assay_jpeg_options *o,
@@ -84,8 +103,8 @@ static void assay_decode_once(const uint8_t *data, unsigned long n, uint8_t *out
   c.scale_num = 1;
   c.scale_denom = o->shrink;
   jpeg_start_decompress(&c);
-  if (c.image_width != o->width || c.image_height != o->height || c.output_width != o->width / o->shrink ||
-      c.output_height != o->height / o->shrink) {
+  bool fits = c.output_width == o->width / o->shrink && c.output_height == o->height / o->shrink;
+  if (c.image_width != o->width || c.image_height != o->height || (o->columns == 0 && !fits)) {
     snprintf(e.message, JMSG_LENGTH_MAX, "it has two headers, the second for %u x %u px", c.image_width,
              c.image_height);
     longjmp(e.stop, 1);
@@ -93,12 +112,16 @@ static void assay_decode_once(const uint8_t *data, unsigned long n, uint8_t *out
   // huffman.h gives up at padding. Without restart markers that would be at the very end, after all the work.
   result->fast = huffman && huffman_applies(&c) && (o->padding == 0 || c.restart_interval != 0);
   if (result->fast) huffman_install(&c, huffman);
-  while (c.output_scanline < c.output_height) {
-    JSAMPROW row = out + (size_t)c.output_scanline * c.output_width * c.output_components;
-    jpeg_read_scanlines(&c, &row, 1);
+  if (o->columns != 0) {
+    assay_read_part(&c, out, o);
+  } else {
+    while (c.output_scanline < c.output_height) {
+      JSAMPROW row = out + (size_t)c.output_scanline * c.output_width * c.output_components;
+      jpeg_read_scanlines(&c, &row, 1);
+    }
+    if (result->fast) huffman_finish(&c, huffman);
+    jpeg_finish_decompress(&c);
   }
-  if (result->fast) huffman_finish(&c, huffman);
-  jpeg_finish_decompress(&c);
   jpeg_destroy_decompress(&c);
   result->skipped = e.skipped;
 }

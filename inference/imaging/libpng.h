@@ -69,9 +69,10 @@ static int assay_decode_png(uint8_t *data, size_t size, uint8_t *out, size_t str
   return 0;
 }
 
-// Encodes 8-bit grey into out, which holds size bytes. Returns the file's length, or -1 with a message.
-static long assay_encode_png(uint8_t *pixels, unsigned width, unsigned height, size_t stride, uint8_t *out, size_t size,
-                             char *message) {
+// Encodes 8-bit BGR if colour, else grey, into out, which holds size bytes. Returns the file's length, or -1 with a
+// message.
+static long assay_encode_png(uint8_t *pixels, unsigned width, unsigned height, size_t stride, int colour, uint8_t *out,
+                             size_t size, char *message) {
   assay_png_file file = {out, size, 0};
   strcpy(message, "out of memory");
   png_structp png = png_create_write_struct(PNG_LIBPNG_VER_STRING, message, assay_png_fail, assay_png_warned);
@@ -86,9 +87,10 @@ static long assay_encode_png(uint8_t *pixels, unsigned width, unsigned height, s
   png_set_filter(png, PNG_FILTER_TYPE_BASE, PNG_FILTER_SUB);
   png_set_compression_level(png, Z_BEST_SPEED);
   png_set_compression_strategy(png, Z_RLE);
-  png_set_IHDR(png, info, width, height, 8, PNG_COLOR_TYPE_GRAY, PNG_INTERLACE_NONE, PNG_COMPRESSION_TYPE_DEFAULT,
-               PNG_FILTER_TYPE_DEFAULT);
+  png_set_IHDR(png, info, width, height, 8, colour ? PNG_COLOR_TYPE_RGB : PNG_COLOR_TYPE_GRAY, PNG_INTERLACE_NONE,
+               PNG_COMPRESSION_TYPE_DEFAULT, PNG_FILTER_TYPE_DEFAULT);
   png_write_info(png, info);
+  if (colour) png_set_bgr(png);
   for (unsigned y = 0; y < height; y++) png_write_row(png, pixels + y * stride);
   png_write_end(png, info);
   png_destroy_write_struct(&png, &info);

@@ -5,7 +5,9 @@ package imaging
 import (
 	"bytes"
 	"image"
+	"image/color"
 	"image/png"
+	"math/rand/v2"
 	"testing"
 )
 
@@ -25,6 +27,31 @@ func TestGreyPNGRoundTrip(t *testing.T) {
 		}
 		if grey, ok := got.(*image.Gray); !ok || grey.Rect != want.Rect || !bytes.Equal(grey.Pix, want.Pix) {
 			t.Errorf("%v: another image came back", size)
+		}
+	}
+}
+
+func TestColourPNGRoundTrip(t *testing.T) {
+	for _, size := range []image.Point{{1, 1}, {1, 9}, {301, 200}} {
+		pixels := make([]byte, 3*size.X*size.Y)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(pixels) // Noise is the largest that a file can become.
+		var p Image
+		p.borrow(pixels, size.X, size.Y, 3)
+		var file bytes.Buffer
+		if err := p.WritePNG(&file); err != nil {
+			t.Fatal(err)
+		}
+		got, err := png.Decode(&file)
+		if err != nil || got.Bounds().Size() != size {
+			t.Fatalf("%v: got another size, or %v", size, err)
+		}
+		for i := range size.X * size.Y {
+			if want := (color.RGBA{pixels[3*i+2], pixels[3*i+1], pixels[3*i], 255}); got.At(
+				i%size.X,
+				i/size.X,
+			) != want {
+				t.Fatalf("%v: pixel %d is not %v", size, i, want)
+			}
 		}
 	}
 }

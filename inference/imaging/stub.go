@@ -5,6 +5,7 @@ package imaging
 import (
 	"fmt"
 	"image"
+	"io"
 
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
@@ -40,6 +41,14 @@ func CheckFastJPEG() error { return errMissing }
 
 // GreyPNG is a stub for builds without OpenCV. It always returns an error.
 func GreyPNG(*image.Gray) ([]byte, error) { return nil, errMissing }
+
+// WritePNG is a stub for builds without OpenCV. It always returns an error.
+func (p *Image) WritePNG(io.Writer) error { return errMissing }
+
+// DecodePart is a stub for builds without OpenCV. It decodes nothing.
+func (w *Worker) DecodePart(*File, image.Rectangle, image.Point, *Image) (image.Rectangle, float64) {
+	return image.Rectangle{}, 0
+}
 
 // DecodeForDisplay is a stub for builds without OpenCV. It always returns an error.
 func (w *Worker) DecodeForDisplay(inspection.Image, *Image) error { return errMissing }

@@ -204,15 +204,7 @@ func (e *Exporter) readImage(ctx context.Context, id inspection.ResultID) (inspe
 		return inspection.Image{}, err
 	}
 	defer func() { _ = content.Close() }()
-	data, err := io.ReadAll(content)
-	return inspection.Image{
-		Format:      info.Format,
-		PixelFormat: info.PixelFormat,
-		Width:       info.Width,
-		Height:      info.Height,
-		Stride:      info.Stride,
-		Data:        inspection.NewBuffer(nil, data),
-	}, err
+	return imaging.NewFile(content, info).Load()
 }
 
 // writePNG writes im as a PNG. It uses the same decoder as inspection does, so that a raw Bayer image gives the pixels

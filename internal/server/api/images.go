@@ -218,26 +218,20 @@ func (s *ResultService) ImageOf(ctx context.Context, id inspection.ResultID) (Im
 	if err == nil {
 		err = checkVisible(ctx, s.Results, id)
 	}
+	openFile := func(ctx context.Context) (*imaging.File, io.Closer, error) {
+		content, info, err := s.openImage(ctx, id)
+		return imaging.NewFile(content, info), content, err
+	}
 	return ImageSource{
-		Key: string(id),
+		Key:      string(id),
+		openFile: openFile,
 		Open: func(ctx context.Context) (inspection.Image, error) {
-			content, info, err := s.openImage(ctx, id)
+			file, closer, err := openFile(ctx)
 			if err != nil {
 				return inspection.Image{}, err
 			}
-			defer func() { _ = content.Close() }()
-			data, err := io.ReadAll(content)
-			if err != nil {
-				return inspection.Image{}, fmt.Errorf("read image of result %s: %w", id, err)
-			}
-			return inspection.Image{
-				Format:      info.Format,
-				PixelFormat: info.PixelFormat,
-				Width:       info.Width,
-				Height:      info.Height,
-				Stride:      info.Stride,
-				Data:        inspection.NewBuffer(nil, data),
-			}, nil
+			defer func() { _ = closer.Close() }()
+			return file.Load()
 		},
 	}, err
 }

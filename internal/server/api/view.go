@@ -1,11 +1,11 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"image"
+	"io"
 	"log/slog"
 	"math"
 	"math/bits"
@@ -37,6 +37,8 @@ const (
 type ImageSource struct {
 	Key  string
 	Open func(context.Context) (inspection.Image, error)
+	// openFile, if set, opens the same image without reading it, so that a crop needs to read only its own rows.
+	openFile func(context.Context) (*imaging.File, io.Closer, error)
 }
 
 // cropFunc chooses which area of an image to render. Given the full image size, it returns the area in image pixels,
@@ -256,7 +258,7 @@ func (v *Viewer) run() {
 		defer worker.Close()
 	}
 	var cache imageCache
-	defer func() { cache.evict(0, 0) }()
+	defer cache.truncate(0)
 	idle := time.NewTimer(cacheTTL)
 	defer idle.Stop()
 	for {
@@ -264,7 +266,7 @@ func (v *Viewer) run() {
 		case <-v.closing:
 			return
 		case <-idle.C:
-			cache.evict(0, 0)
+			cache.truncate(0)
 		case j := <-v.jobs:
 			got := viewResult{err: j.ctx.Err()} // skip requests that the browser has cancelled
 			if got.err == nil {
@@ -272,78 +274,12 @@ func (v *Viewer) run() {
 			}
 			if got.err == nil {
 				got.err = inspection.CatchPanic(func() error {
-					got = cache.crop(worker, j)
+					got.data, got.err = cache.render(worker, v.limits, j)
 					return got.err
 				})
 			}
 			j.reply <- got
 			idle.Reset(cacheTTL)
-		}
-	}
-}
-
-// imageCache is an LRU cache of decoded images, most recently used first.
-type imageCache []cachedImage
-
-type cachedImage struct {
-	key   string
-	image *imaging.Image
-}
-
-func (c *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
-	p, err := c.get(worker, j)
-	if err != nil {
-		return viewResult{err: err}
-	}
-	if j.crop == nil {
-		var png bytes.Buffer
-		err := p.WritePNG(&png)
-		return viewResult{png.Bytes(), err}
-	}
-	box, size, err := j.crop(image.Pt(p.Width(), p.Height()))
-	if err != nil {
-		return viewResult{err: err}
-	}
-	jpeg, err := worker.EncodeJPEG(p, box, size)
-	if err == nil && j.then != nil {
-		err = j.then(jpeg)
-	}
-	return viewResult{jpeg, err}
-}
-
-func (c *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, error) {
-	for i, d := range *c {
-		if d.key == j.from.Key {
-			copy((*c)[1:i+1], (*c)[:i])
-			(*c)[0] = d
-			return d.image, nil
-		}
-	}
-	im, err := j.from.Open(j.ctx)
-	if err != nil {
-		return nil, err
-	}
-	p := imaging.NewImage()
-	if err := worker.DecodeForDisplay(im, p); err != nil {
-		p.Close()
-		return nil, fmt.Errorf("show image: %w", err)
-	}
-	*c = append(imageCache{{j.from.Key, p}}, *c...)
-	c.evict(2, cacheBytes)
-	return p, nil
-}
-
-// evict frees the least recently used images until the cache is no larger than maxBytes. It always keeps at least
-// minImages images.
-func (c *imageCache) evict(minImages, maxBytes int) {
-	for i, d := range *c {
-		maxBytes -= len(d.image.Bytes())
-		if i >= minImages && maxBytes < 0 {
-			for _, d := range (*c)[i:] {
-				d.image.Close()
-			}
-			*c = (*c)[:i]
-			return
 		}
 	}
 }

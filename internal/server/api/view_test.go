@@ -3,6 +3,8 @@
 package api
 
 import (
+	"context"
+	"image"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/imaging"
@@ -29,7 +31,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 			if err := worker.DecodeForDisplay(im, p); err != nil {
 				t.Fatal(err)
 			}
-			s = append(s, cachedImage{key, p})
+			s = append(s, &cachedImage{key: key, image: p})
 		}
 		return s
 	}
@@ -40,5 +42,35 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 			t.Errorf("evict(%d, %d) left %d images, want %d", c.minImages, c.maxBytes, len(s), c.want)
 		}
 		s.evict(0, 0)
+	}
+}
+
+func TestWholeImageIsDecodedOnlyAfterManyCrops(t *testing.T) {
+	worker, err := imaging.NewWorker(imaging.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer worker.Close()
+	opened := 0
+	open := func(context.Context) (inspection.Image, error) {
+		opened++
+		return inspection.Image{
+			Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 100, Height: 100, Stride: 100,
+			Data: inspection.NewBuffer(nil, make([]byte, 100*100)),
+		}, nil
+	}
+	quarter := func(image.Point) (image.Rectangle, image.Point, error) {
+		return image.Rect(0, 0, 50, 50), image.Pt(10, 10), nil
+	}
+	var cache imageCache
+	defer cache.truncate(0)
+	for request := 1; request <= 7; request++ {
+		job := viewJob{ctx: t.Context(), from: ImageSource{Key: "a", Open: open}, crop: quarter}
+		if _, err := cache.render(worker, imaging.Limits{}, job); err != nil {
+			t.Fatal(err)
+		}
+		if isKept := cache[0].image.Width() > 0; isKept != (request >= 5) || opened != min(request, 5) {
+			t.Errorf("request %d: kept %v, opened %d times; want it kept from the fifth", request, isKept, opened)
+		}
 	}
 }
