@@ -1,9 +1,9 @@
 package formats
 
 import (
+	"encoding/binary"
 	"fmt"
 	"image"
-	"image/color"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -17,6 +17,8 @@ type pixels struct {
 func newPixels(size image.Point, bytes int) pixels {
 	return pixels{size.X, size.Y, bytes, make([]byte, size.X*size.Y*bytes)}
 }
+
+func (p pixels) row(y int) []byte { return p.data[y*p.width*p.channels:][:p.width*p.channels] }
 
 func (p pixels) image() inspection.Image {
 	format := inspection.Mono8
@@ -62,47 +64,21 @@ var errAlpha = fmt.Errorf("%w: the alpha channel hides part of the image: write 
 
 // fromPalette converts a paletted image to RGB, or to grey if all palette colours are grey.
 func fromPalette(m *image.Paletted) (pixels, error) {
-	colours := make([]color.NRGBA, 256)
-	for i, c := range m.Palette {
-		colours[i] = color.NRGBAModel.Convert(c).(color.NRGBA) //nolint:forcetypeassert // what the model gives
-	}
-	bytes := paletteChannels(m.Palette)
-	p := newPixels(m.Rect.Size(), bytes)
-	at := 0
+	colours := newPalette(m.Palette)
+	p := newPixels(m.Rect.Size(), colours.channels)
 	for y := range p.height {
-		for _, i := range m.Pix[y*m.Stride : y*m.Stride+p.width] {
-			c := colours[i]
-			if c.A != 255 {
-				return pixels{}, errAlpha
-			}
-			at += copy(p.data[at:], []byte{c.R, c.G, c.B}[:bytes])
+		if !colours.lookUp(p.row(y), m.Pix[y*m.Stride:][:p.width]) {
+			return pixels{}, errAlpha
 		}
 	}
 	return p, nil
 }
 
-// paletteChannels returns 1 if all colours of a palette are grey, and otherwise 3.
-func paletteChannels(palette color.Palette) int {
-	for _, c := range palette {
-		if r, g, b, _ := c.RGBA(); r != g || g != b {
-			return 3
-		}
-	}
-	return 1
-}
-
 func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {
 	p := newPixels(size, 3)
 	for y := range p.height {
-		out := p.data[3*y*p.width:]
-		in := pix[y*stride:]
-		for x := range p.width {
-			if in[4*x+3] != 255 {
-				return pixels{}, errAlpha
-			}
-			out[3*x] = in[4*x]
-			out[3*x+1] = in[4*x+1]
-			out[3*x+2] = in[4*x+2]
+		if !dropAlpha(p.row(y), pix[y*stride:]) {
+			return pixels{}, errAlpha
 		}
 	}
 	return p, nil
@@ -116,16 +92,18 @@ func from16Bit(pix []byte, stride int, size image.Point, samples int, o Options)
 		return pixels{}, err
 	}
 	p := newPixels(size, min(samples, 3))
-	at := 0
 	for y := range p.height {
-		for x := range p.width {
-			in := pix[y*stride+2*samples*x:]
-			if samples == 4 && (in[6] != 255 || in[7] != 255) {
+		out, in := p.row(y), pix[y*stride:]
+		if samples == 1 {
+			lookUp16(out, in, binary.BigEndian, table)
+			continue
+		}
+		for ; len(out) > 0; out, in = out[3:], in[8:] {
+			if in[6] != 255 || in[7] != 255 {
 				return pixels{}, errAlpha
 			}
-			for s := range p.channels {
-				p.data[at] = table[int(in[2*s])<<8|int(in[2*s+1])]
-				at++
+			for s := range 3 {
+				out[s] = table[binary.BigEndian.Uint16(in[2*s:])]
 			}
 		}
 	}
@@ -139,12 +117,17 @@ func (p pixels) orient(o inspection.Orientation) pixels {
 	}
 	width, height := o.Size(p.width, p.height)
 	out := newPixels(image.Pt(width, height), p.channels)
-	at := 0
+	offset := func(x, y int) int {
+		fx, fy := o.Stored(x, y, p.width, p.height)
+		return (fy*p.width + fx) * p.channels
+	}
+	step := offset(1, 0) - offset(0, 0)
 	for y := range height {
-		for x := range width {
-			fx, fy := o.Stored(x, y, p.width, p.height)
-			from := (fy*p.width + fx) * p.channels
-			at += copy(out.data[at:], p.data[from:from+p.channels])
+		row := out.row(y)
+		for c := range p.channels {
+			for to, from := c, offset(0, y)+c; to < len(row); to, from = to+p.channels, from+step {
+				row[to] = p.data[from]
+			}
 		}
 	}
 	return out

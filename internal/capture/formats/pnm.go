@@ -2,6 +2,7 @@ package formats
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"image"
 	"strconv"
@@ -111,12 +112,12 @@ func (r *pnmReader) binary(size image.Point, maxValue int, table *[65536]byte) (
 		return in[:n:n], nil
 	}
 	out := make([]byte, n)
+	if sampleBytes == 2 {
+		lookUp16(out, in, binary.BigEndian, table)
+		return out, nil
+	}
 	for i := range out {
-		v := int(in[i*sampleBytes])
-		if sampleBytes == 2 {
-			v = v<<8 | int(in[2*i+1])
-		}
-		out[i] = table[v]
+		out[i] = table[in[i]]
 	}
 	return out, nil
 }

@@ -43,7 +43,7 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 	case PNG:
 		return readPNG(data, o)
 	case BMP:
-		return decode(data, o, bmp.DecodeConfig, bmp.Decode, 0)
+		return readBMP(data, o)
 	case TIFF:
 		return readTIFF(data, o)
 	case PNM:

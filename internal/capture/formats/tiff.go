@@ -56,8 +56,8 @@ const (
 	sampleUnsigned, sampleSigned, sampleFloat          = 1, 2, 3
 )
 
-// readTIFF decodes a TIFF file. It uses golang.org/x/image for the variants which that package reads correctly, and
-// tiffLayout for the rest.
+// readTIFF decodes a TIFF file. tiffLayout reads grey and RGB files. golang.org/x/image is much slower, and reads the
+// remaining variants that it decodes correctly, such as those with a palette or an alpha channel.
 func readTIFF(data []byte, o Options) (inspection.Image, error) {
 	d, err := fullImageDirectory(data)
 	if err != nil {
@@ -75,7 +75,8 @@ func readTIFF(data []byte, o Options) (inspection.Image, error) {
 	file := d.asFirst()
 	orientation := cmp.Or(inspection.TIFFOrientation(file), inspection.TIFFOrientation(data))
 	l := layoutOf(d)
-	if l.format == sampleUnsigned && l.planes == 1 && l.samples == l.channels && (l.bits <= 8 || l.bits == 16) {
+	// Without the photometric tag, the library takes 0 for white.
+	if l.isBaseline() && (l.check() != nil || d.number(tagPhotometric, 0) == 0) {
 		return decode(file, o, tiff.DecodeConfig, tiff.Decode, orientation)
 	}
 	p, err := l.read(o)
@@ -208,8 +209,7 @@ func (d directory) numbers(tag uint16) (all []int) {
 
 func (d directory) number(tag uint16, fallback int) int { return append(d.numbers(tag), fallback)[0] }
 
-// word returns the i-th value in data, where each value has the given number of bits. Sizes such as 10 or 12 bits are
-// packed, most significant bit first.
+// word returns the i-th value in data, where each value has 8, 16, 32 or 64 bits.
 func (d directory) word(data []byte, i, bits int) uint64 {
 	switch bits {
 	case 8:
@@ -218,10 +218,6 @@ func (d directory) word(data []byte, i, bits int) uint64 {
 		return uint64(d.order.Uint16(data[2*i:]))
 	case 32:
 		return uint64(d.order.Uint32(data[4*i:]))
-	case 64:
-		return d.order.Uint64(data[8*i:])
 	}
-	var window [4]byte
-	copy(window[:], data[i*bits/8:])
-	return uint64(binary.BigEndian.Uint32(window[:]) << (i * bits % 8) >> (32 - bits))
+	return d.order.Uint64(data[8*i:])
 }

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/image/tiff/lzw"
 )
 
-// tiffLayout decodes the grey and RGB TIFF files that golang.org/x/image cannot read correctly. Their samples are
-// signed, floating point, bit-packed, 32 bits wide, stored in separate planes, or followed by unspecified ones.
+// tiffLayout decodes grey and RGB TIFF files. Their samples may be signed, floating point, bit-packed, 32 bits wide,
+// stored in separate planes, or followed by unspecified ones.
 type tiffLayout struct {
 	directory
 	// The field `size` is the size of the image, and `block` is the size of one strip or tile. Both are in pixels.
@@ -55,6 +55,11 @@ func layoutOf(d directory) *tiffLayout {
 	return l
 }
 
+// isBaseline reports whether the samples are of the ordinary kind that every TIFF reader knows.
+func (l *tiffLayout) isBaseline() bool {
+	return l.format == sampleUnsigned && l.planes == 1 && l.samples == l.channels && (l.bits <= 8 || l.bits == 16)
+}
+
 // isInFile reports whether the file is long enough for all blocks, and for the list of SubIFDs.
 func (l *tiffLayout) isInFile() bool {
 	for i, offset := range l.offsets {
@@ -77,6 +82,9 @@ var sampleFormats = map[int]struct {
 }
 
 func (l *tiffLayout) describeSamples() string {
+	if l.isBaseline() {
+		return fmt.Sprintf("%d bits", l.bits)
+	}
 	return fmt.Sprintf("%d bits, %s", l.bits, cmp.Or(sampleFormats[l.format].name, "complex or untyped"))
 }
 
@@ -137,26 +145,19 @@ func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
 		return pixels{}, fmt.Errorf("%w: TIFF: strips or tiles are missing", ErrDamaged)
 	}
 	p := newPixels(l.size, l.channels)
-	interleaved := l.samples / l.planes
-	words := make([]uint64, l.block.X*interleaved)
-	row := make([]byte, (len(words)*l.bits+7)/8)
+	rows := l.rows(levels)
+	row := make([]byte, (len(rows.words)*l.bits+7)/8)
 	for i := range blocks * min(l.planes, l.channels) {
 		left := i % across * l.block.X
 		top := i % blocks / across * l.block.Y
 		r, err := decompressors[l.compression](l.section(int64(l.offsets[i]), int64(l.lengths[i])))
 		for y := top; y < min(top+l.block.Y, l.size.Y) && err == nil; y++ {
 			_, err = io.ReadFull(r, row)
-			l.unpack(words, row, interleaved)
-			out := p.data[(y*l.size.X+left)*l.channels+i/blocks:]
-			for x := range min(l.block.X, l.size.X-left) {
-				for c, word := range words[x*interleaved:][:min(interleaved, l.channels)] {
-					out[x*l.channels+c] = levels.grey(l.value(word))
-				}
-			}
+			rows.convert(p.data[(y*l.size.X+left)*l.channels+i/blocks:], row, min(l.block.X, l.size.X-left))
 		}
-		// Read to the end of the block to verify Deflate's checksum. Skip this for LZW, whose end marker may be
-		// missing.
-		if err == nil && l.compression != compressionLZW {
+		// Read to the end of the block, to verify Deflate's checksum or LZW's end marker. Writers of the rarer kinds of
+		// sample may omit that marker.
+		if err == nil && (l.compression != compressionLZW || l.isBaseline()) {
 			_, err = io.Copy(io.Discard, io.LimitReader(r, int64(len(row)*l.block.Y)))
 		}
 		if err != nil {
@@ -164,28 +165,6 @@ func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
 		}
 	}
 	return p, nil
-}
-
-// unpack splits a row of bytes into one word per sample, and reverses the TIFF predictor (delta encoding). Only the low
-// l.bits bits of each word are meaningful.
-func (l *tiffLayout) unpack(words []uint64, row []byte, interleaved int) {
-	// The floating-point predictor groups bytes by significance and stores their differences (Adobe's TIFF Technical
-	// Note 3).
-	if l.predictor == predictorFloat {
-		for i := range row {
-			if i >= interleaved {
-				row[i] += row[i-interleaved]
-			}
-			words[i%len(words)] = words[i%len(words)]<<8 | uint64(row[i])
-		}
-		return
-	}
-	for i := range words {
-		words[i] = l.word(row, i, l.bits)
-		if l.predictor == predictorHorizontal && i >= interleaved {
-			words[i] += words[i-interleaved]
-		}
-	}
 }
 
 func (l *tiffLayout) value(word uint64) float64 {
