@@ -58,7 +58,7 @@ func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspectio
 		c.colours = s.rangeAround(seed)
 		p = c.colours.keys()
 	}
-	m := c.measure(good)
+	m := c.measure(good, c.colours.table())
 	if !m.refusal.IsZero() {
 		return nil, errors.New(m.refusal.Text)
 	}

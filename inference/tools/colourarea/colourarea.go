@@ -8,6 +8,8 @@ import (
 	"image"
 	"iter"
 	"math"
+	"sort"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/tools/internal/blank"
 	"github.com/assay-vision/assay/inference/tools/internal/noise"
@@ -125,6 +127,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	if s.Has("hue") && c.colours[saturation].from == 0 {
 		s.Fail("hue", "add a saturation that begins above 0, such as [40, 100]", "grey pixels have no hue")
 	}
+	c.table = sync.OnceValue(c.colours.table)
 	return inspection.Tool{Colour: true, Checker: c}
 }
 
@@ -133,6 +136,8 @@ type checker struct {
 	ring     float64
 	min, max *float64
 	median   interval // median limits the median brightness. It is zero if the recipe lacks that key.
+	// table returns the table of the recipe's colours. It is built only for a recipe that is used.
+	table func() *colourTable
 }
 
 type measurement struct {
@@ -151,26 +156,61 @@ const (
 
 var tooSmall = inspection.Problemf("REGION_TOO_SMALL", "it is too thin to contain a pixel: draw it larger")
 
-func (checker) Load(inspection.NetworkRuntime) error { return nil }
+func (c checker) Load(inspection.NetworkRuntime) error {
+	c.table()
+	return nil
+}
 
-// pixels yields the pixels of the region or its ring, row by row. It takes only each stride-th row and column.
-func (c checker) pixels(crop inspection.Crop, stride int) iter.Seq2[image.Point, hsv] {
+// runs yields the runs of pixels in the region or its ring, each with the column at which the region's span begins.
+func (c checker) runs(crop inspection.Crop) iter.Seq2[vision.Run, int] {
 	frame, pose := crop.Frame()
 	box := crop.Region().Box()
 	centre := pose.ToFrame(inspection.Point{X: (box.X1 + box.X2) / 2, Y: (box.Y1 + box.Y2) / 2})
 	outer := min(box.W(), box.H()) / 2
 	squaredRadii := interval{c.ring * c.ring * outer * outer, outer * outer}
-	return func(yield func(image.Point, hsv) bool) {
+	return func(yield func(vision.Run, int) bool) {
 		for span := range pose.AreaToFrame(crop.Region().Polygon).Spans(image.Rect(0, 0, frame.Width, frame.Height)) {
-			y := span.Min.Y
-			if y%stride != 0 {
+			runs := [2]vision.Run{{Y: span.Min.Y, X1: span.Min.X, X2: span.Max.X}}
+			if c.ring != 0 {
+				runs = withinRing(runs[0], centre, squaredRadii)
+			}
+			for _, r := range runs {
+				if r.X1 < r.X2 && !yield(r, span.Min.X) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// withinRing returns the parts of a run that lie in a ring, to the left and to the right of its centre.
+func withinRing(r vision.Run, centre inspection.Point, squaredRadii interval) [2]vision.Run {
+	dy := float64(r.Y) + 0.5 - centre.Y
+	first := func(from, end int, holds func(dx, squared float64) bool) int {
+		return from + sort.Search(end-from, func(i int) bool {
+			dx := float64(from+i) + 0.5 - centre.X
+			return holds(dx, dx*dx+dy*dy)
+		})
+	}
+	middle := first(r.X1, r.X2, func(dx, _ float64) bool { return dx >= 0 })
+	left, right := r, r
+	left.X1 = first(r.X1, middle, func(_, squared float64) bool { return squared <= squaredRadii.to })
+	left.X2 = first(r.X1, middle, func(_, squared float64) bool { return squared < squaredRadii.from })
+	right.X1 = first(middle, r.X2, func(_, squared float64) bool { return squared >= squaredRadii.from })
+	right.X2 = first(middle, r.X2, func(_, squared float64) bool { return squared > squaredRadii.to })
+	return [2]vision.Run{left, right}
+}
+
+// pixels yields the pixels of the region or its ring, row by row. It takes only each stride-th row and column.
+func (c checker) pixels(crop inspection.Crop, stride int) iter.Seq2[image.Point, hsv] {
+	frame, _ := crop.Frame()
+	return func(yield func(image.Point, hsv) bool) {
+		for r, start := range c.runs(crop) {
+			if r.Y%stride != 0 {
 				continue
 			}
-			dy := float64(y) + 0.5 - centre.Y
-			for x := span.Min.X; x < span.Max.X; x += stride {
-				dx := float64(x) + 0.5 - centre.X
-				if (c.ring == 0 || squaredRadii.contains(dx*dx+dy*dy)) &&
-					!yield(image.Pt(x, y), hsvOf(frame.RGB(x, y))) {
+			for x := start + (r.X1-start+stride-1)/stride*stride; x < r.X2; x += stride {
+				if !yield(image.Pt(x, r.Y), hsvOf(frame.RGB(x, r.Y))) {
 					return
 				}
 			}
@@ -179,21 +219,26 @@ func (c checker) pixels(crop inspection.Crop, stride int) iter.Seq2[image.Point,
 }
 
 // Run counts the pixels whose colours lie within the range.
-func (c checker) Run(crop inspection.Crop) (any, error) { return c.measure(crop), nil }
+func (c checker) Run(crop inspection.Crop) (any, error) { return c.measure(crop, c.table()), nil }
 
-func (c checker) measure(crop inspection.Crop) measurement {
+// measure counts the pixels whose colours are in the table, which must be that of c.colours.
+func (c checker) measure(crop inspection.Crop, table *colourTable) measurement {
+	frame, _ := crop.Frame()
 	var all, chosen float64
+	var counts shadeCounts
+	for r := range c.runs(crop) {
+		all += float64(r.X2 - r.X1)
+		table.count(&counts, &frame, r.Y, r.X1, r.X2)
+	}
 	var shades vision.Histogram
-	for _, colour := range c.pixels(crop, 1) {
-		if all++; c.colours.contains(colour) {
-			chosen++
-			shades[uint8(colour[brightness])]++
-		}
+	for v := range shades {
+		shades[v] = float64(counts[0][v] + counts[1][v])
+		chosen += shades[v]
 	}
 	m := measurement{coverage: 100 * chosen / all}
 	m.shades = interval{float64(shades.Quantile(0.1)), float64(shades.Quantile(0.9))}
 	m.median = float64(shades.Quantile(0.5))
-	switch frame, _ := crop.Frame(); {
+	switch {
 	case all == 0:
 		m.refusal = tooSmall
 	case c.colours == anyColour:
