@@ -175,15 +175,19 @@ func lesser(a, b float32) float32 {
 
 // Select returns the pixels of b whose grey level is accepted. The image's first pixel has the coordinates (0, 0).
 func (b Region) Select(im *image.Gray, accepts func(grey uint8) bool) (out Region) {
-	var table [256]bool
-	for v := range table {
-		table[v] = accepts(uint8(v))
+	var accepted, refused [256]uint8
+	for v := range accepted {
+		if accepts(uint8(v)) {
+			accepted[v] = 1
+		} else {
+			refused[v] = 1
+		}
 	}
 	for _, r := range b {
 		row := im.Pix[r.Y*im.Stride:][:r.X2]
 		for x := r.X1; x < r.X2; {
-			start := x + leading(row[x:], &table, false)
-			if x = start + leading(row[start:], &table, true); x > start {
+			start := x + leading(row[x:], &accepted)
+			if x = start + leading(row[start:], &refused); x > start {
 				out = append(out, Run{r.Y, start, x})
 			}
 		}
@@ -191,14 +195,18 @@ func (b Region) Select(im *image.Gray, accepts func(grey uint8) bool) (out Regio
 	return out
 }
 
-// leading returns how many pixels at the start of a row have the given entry in the table.
-func leading(row []uint8, table *[256]bool, entry bool) int {
-	for i, v := range row {
-		if table[v] != entry {
-			return i
+// leading returns how many pixels at the start of a row have the entry 0 in the table.
+func leading(row []uint8, table *[256]uint8) (n int) {
+	for ; n+8 <= len(row); n += 8 {
+		p := row[n : n+8]
+		if table[p[0]]|table[p[1]]|table[p[2]]|table[p[3]]|table[p[4]]|table[p[5]]|table[p[6]]|table[p[7]] != 0 {
+			break
 		}
 	}
-	return len(row)
+	for n < len(row) && table[row[n]] == 0 {
+		n++
+	}
+	return n
 }
 
 // Histogram counts the grey levels of b's pixels. The image's first pixel has the coordinates (0, 0).

@@ -23,9 +23,18 @@ type contrastMap struct {
 	// the grey level `light`.
 	background vision.Background
 	light      int
-	// brighter and darker say by how much a cell exceeds or falls short of the background, in the colour channel in
-	// which it does so most. A red part on a green belt has both, and a shadow is only darker. either is their maximum.
-	brighter, darker, either *image.Gray
+	// tiles has the background of each square of tileSide x tileSide cells, row by row.
+	tiles    []groundTile
+	tileSide int
+	// either says by how much a cell exceeds or falls short of the background, in the colour channel in which it does so
+	// most.
+	either *image.Gray
+}
+
+// groundTile is the background of some cells, in the channel order of the cells.
+type groundTile struct {
+	colour [3]uint8
+	luma   uint8
 }
 
 // reducedRegion reduces a region by about the factor `step`, and fits its background. The caller must call subtract.
@@ -61,102 +70,82 @@ func (m *contrastMap) atCentre(b *vision.Background) vision.Colour {
 	return b.At(inspection.Point{X: float64(m.size.X) / 2, Y: float64(m.size.Y) / 2})
 }
 
-// sample returns the cells, in the frame's channel order. Each cell is the mean of n x n pixels, where n is 1 or 2.
-func (m *contrastMap) sample(frame *inspection.Pixels, n int) *vision.Raster {
-	cells := &vision.Raster{W: m.size.X, H: m.size.Y, Channels: 3, RGB: !frame.BGR}
-	cells.Pix = make([]byte, 3*cells.W*cells.H)
-	samples := make([]byte, 3*cells.W)
-	sums := make([]uint16, 3*cells.W)
-	pitch := 1 / float64(n)
-	for y := range cells.H {
-		row := cells.Pix[y*len(sums):][:len(sums)]
-		if n == 1 {
-			m.sampleRow(row, frame, inspection.Point{X: 0.5, Y: float64(y) + 0.5})
-			continue
-		}
-		clear(sums)
-		for k := range n * n {
-			from := inspection.Point{X: (float64(k%n) + 0.5) * pitch, Y: float64(y) + (float64(k/n)+0.5)*pitch}
-			m.sampleRow(samples, frame, from)
-			for i, v := range samples {
-				sums[i] += uint16(v)
-			}
-		}
-		for i, sum := range sums {
-			row[i] = uint8(sum / 4)
-		}
-	}
-	return cells
-}
-
-// sampleRow fills a row with three channels of the pixels that lie one cell apart, starting at a point in cells.
-func (m *contrastMap) sampleRow(row []byte, frame *inspection.Pixels, from inspection.Point) {
-	const bits = 32 // Positions are fixed-point numbers, because converting floats would take most of the time.
-	first := m.toFrame(from)
-	next := m.toFrame(inspection.Point{X: from.X + 1, Y: from.Y})
-	x, y := int64(first.X*(1<<bits)), int64(first.Y*(1<<bits))
-	dx, dy := int64((next.X-first.X)*(1<<bits)), int64((next.Y-first.Y)*(1<<bits))
-	width, height, channels := frame.Width, frame.Height, frame.Channels
-	if start := int(y>>bits)*width + int(x>>bits); channels == 3 && dx == 1<<bits && dy == 0 &&
-		x >= 0 && y >= 0 && int(x>>bits)+len(row)/3 <= width && int(y>>bits) < height {
-		copy(row, frame.Bytes[3*start:])
-		return
-	}
-	pixels := frame.Bytes
-	step := channels / 3 // A grey frame gives its one channel three times.
-	for ; len(row) >= 3; row = row[3:] {
-		at := (min(max(int(y>>bits), 0), height-1)*width + min(max(int(x>>bits), 0), width-1)) * channels
-		row[0] = pixels[at]
-		row[1] = pixels[at+step]
-		row[2] = pixels[at+2*step]
-		x += dx
-		y += dy
-	}
-}
-
 // subtract fills in the contrasts. They refer to the light in which the background has the given colour.
 func (m *contrastMap) subtract(inLight vision.Colour) {
 	m.light = inLight.Luma()
-	// Below this grey level, a background says too little about the light to divide by it.
-	const darkest = 32
 	// The background changes slowly, so it is evaluated only once for each tile of a grid with this many columns.
 	const columns = 128
-	whole := image.Rectangle{Max: m.size}
-	m.brighter = image.NewGray(whole)
-	m.darker = image.NewGray(whole)
-	m.either = image.NewGray(whole)
 	side := max(m.size.X/columns, 1)
+	m.tileSide = side
+	m.tiles = make([]groundTile, 0, (m.size.X/side+1)*(m.size.Y/side+1))
 	for y := 0; y < m.size.Y; y += side {
 		for x := 0; x < m.size.X; x += side {
-			ground := m.background.At(
-				inspection.Point{X: float64(x) + float64(side)/2, Y: float64(y) + float64(side)/2},
-			)
-			gain := max(m.light, darkest) << 8 / max(ground.Luma(), darkest)
+			c := m.background.At(inspection.Point{X: float64(x) + float64(side)/2, Y: float64(y) + float64(side)/2})
+			tile := groundTile{[3]uint8{uint8(c[0]), uint8(c[1]), uint8(c[2])}, uint8(c.Luma())}
 			if !m.cells.RGB {
-				slices.Reverse(ground[:])
+				slices.Reverse(tile.colour[:])
 			}
-			m.subtractTile(image.Rect(x, y, x+side, y+side).Intersect(whole), ground, gain)
+			m.tiles = append(m.tiles, tile)
 		}
 	}
+	m.either = m.contrasts(anyValue)
 }
 
-// subtractTile fills in the contrasts of a tile. The gain is a fixed-point number with 8 binary places.
-func (m *contrastMap) subtractTile(tile image.Rectangle, ground vision.Colour, gain int) {
-	for y := tile.Min.Y; y < tile.Max.Y; y++ {
-		first := y*m.size.X + tile.Min.X
-		brighter := m.brighter.Pix[first:][:tile.Dx()]
-		darker := m.darker.Pix[first:][:len(brighter)]
-		either := m.either.Pix[first:][:len(brighter)]
-		cells := m.cells.Pix[3*first:]
-		for i := range brighter {
-			cell := cells[3*i : 3*i+3]
-			a, b, c := int(cell[0])-ground[0], int(cell[1])-ground[1], int(cell[2])-ground[2]
-			up := min(max(a, b, c, 0)*gain>>8, math.MaxUint8)
-			down := min(-min(a, b, c, 0)*gain>>8, math.MaxUint8)
-			brighter[i] = uint8(up)
-			darker[i] = uint8(down)
-			either[i] = uint8(max(up, down))
+// contrastTable has the contrast for each difference between a channel and its background, from -255 to 255.
+type contrastTable [2*math.MaxUint8 + 1]uint8
+
+// contrastTable returns the table for a background with the given grey level, and for objects that look as the key
+// `object` says.
+func (m *contrastMap) contrastTable(ground uint8, object string) *contrastTable {
+	// Below this grey level, a background says too little about the light to divide by it.
+	const darkest = 32
+	gain := max(m.light, darkest) << 8 / max(int(ground), darkest) // The gain has 8 binary places.
+	var t contrastTable
+	for difference := range math.MaxUint8 + 1 {
+		contrast := uint8(min(difference*gain>>8, math.MaxUint8))
+		if object != objectDark {
+			t[math.MaxUint8+difference] = contrast
 		}
+		if object != objectBright {
+			t[math.MaxUint8-difference] = contrast
+		}
+	}
+	return &t
+}
+
+// contrasts computes each cell's contrast in the colour channel in which it is highest.
+func (m *contrastMap) contrasts(object string) *image.Gray {
+	plane := image.NewGray(image.Rectangle{Max: m.size})
+	var tables [math.MaxUint8 + 1]*contrastTable
+	tiles := m.tiles
+	for y := 0; y < m.size.Y; y += m.tileSide {
+		for x := 0; x < m.size.X; x += m.tileSide {
+			tile := tiles[0]
+			tiles = tiles[1:]
+			if tables[tile.luma] == nil {
+				tables[tile.luma] = m.contrastTable(tile.luma, object)
+			}
+			var byValue [3]*[256]uint8
+			for c, ground := range tile.colour {
+				byValue[c] = (*[256]uint8)(tables[tile.luma][math.MaxUint8-ground:])
+			}
+			width := min(m.tileSide, m.size.X-x)
+			for row := y; row < min(y+m.tileSide, m.size.Y); row++ {
+				first := row*m.size.X + x
+				highestOf(plane.Pix[first:first+width], m.cells.Pix[3*first:], byValue[0], byValue[1], byValue[2])
+			}
+		}
+	}
+	return plane
+}
+
+// highestOf sets each element of out to the highest of the table entries of a cell's three channels.
+//
+//go:noinline
+func highestOf(out, cells []uint8, first, second, third *[256]uint8) {
+	for i := range out {
+		cell := cells[3*i : 3*i+3]
+		out[i] = uint8(max(uint32(first[cell[0]]), uint32(second[cell[1]]), uint32(third[cell[2]])))
 	}
 }
 
@@ -180,13 +169,11 @@ func (m *contrastMap) relit(grey uint8, at inspection.Point) float64 {
 	return min(max(gain*float64(grey), 1), math.MaxUint8)
 }
 
-// plane returns the contrast of objects that look as the key `object` says.
+// plane returns the contrast of objects that look as the key `object` says. A red part on a green belt is both brighter
+// and darker than the background, and a shadow is only darker.
 func (m *contrastMap) plane(object string) *image.Gray {
-	switch object {
-	case objectBright:
-		return m.brighter
-	case objectDark:
-		return m.darker
+	if object == objectBright || object == objectDark {
+		return m.contrasts(object)
 	}
 	return m.either
 }

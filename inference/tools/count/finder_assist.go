@@ -142,10 +142,11 @@ type cut struct {
 
 // cutsOf tries each threshold. It returns the cuts that find a whole object.
 func cutsOf(ctx context.Context, m *contrastMap) (cuts []cut) {
+	brighter, darker := m.plane(objectBright), m.plane(objectDark)
 	edges := image.NewGray(image.Rectangle{Max: m.size})
 	for i := range edges.Pix {
 		x, y := i%m.size.X, i/m.size.X
-		edges.Pix[i] = uint8(min(stepAt(m.brighter, x, y, 1)+stepAt(m.darker, x, y, 1), math.MaxUint8))
+		edges.Pix[i] = uint8(min(stepAt(brighter, x, y, 1)+stepAt(darker, x, y, 1), math.MaxUint8))
 	}
 	// Edges count only as far as they exceed the background's texture.
 	const textureMargin, leastEdge = 4, 12
