@@ -74,6 +74,7 @@ func TestIntegrationConnect(t *testing.T) {
 	for _, c := range []struct{ params, passwordFile, want string }{
 		{"&sslmode=verify-full&sslrootcert=" + ca, notepad, "commit=on"},
 		{"&synchronous_commit=remote_apply", notepad, "commit=remote_apply"},
+		{"&synchronous_commit=local", notepad, "commit=on"},
 		{"&sslmode=verify-full", notepad, "certificate"},
 		{"", "", "authentication failed"},
 		{"&dbname=latin", notepad, "encoding LATIN1"},

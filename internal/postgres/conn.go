@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 )
+
+// ErrOutcomeUnknown means that a COMMIT got no answer, so the transaction may have taken effect. PostgreSQL even keeps
+// a commit whose wait for the synchronous replica was cancelled, although the replica does not have it.
+var ErrOutcomeUnknown = errors.New("the outcome is unknown, so look whether the change was stored, or repeat it")
 
 // Conn is a database connection that can queue statements and send them in one batch. Use sql.Conn.Raw to get a Conn.
 //
@@ -216,6 +221,7 @@ func (c *Conn) flush(ctx context.Context) error {
 	retry := c.pg != nil && c.idle() && !slices.ContainsFunc(requests, func(r *request) bool {
 		return r.once
 	})
+	commits := c.pg != nil && slices.ContainsFunc(requests, func(r *request) bool { return r.query == "COMMIT" })
 	err := c.send(limited, requests)
 	if err != nil && retry && c.pg == nil && limited.Err() == nil {
 		err = c.send(limited, requests)
@@ -228,6 +234,10 @@ func (c *Conn) flush(ctx context.Context) error {
 		c.failed = classify(fmt.Errorf("no answer within %v", c.timeout), true)
 	default:
 		c.failed = classify(err, c.pg == nil)
+	}
+	// A server that refuses a commit says so, and keeps the connection.
+	if err != nil && commits && c.pg == nil {
+		c.failed = fmt.Errorf("%w: %w", ErrOutcomeUnknown, c.failed)
 	}
 	return c.failed
 }

@@ -88,9 +88,9 @@ func (s *session) configure(ctx context.Context, settings map[string]string) err
 	}
 	get.ExecParams("SELECT current_setting('transaction_read_only'), pg_backend_pid()", nil, nil, nil, nil)
 	get.ExecParams("SELECT key, current_setting(key, true)"+eachSetting, [][]byte{list}, nil, nil, nil)
-	// Turn synchronous_commit on if it is off. All other values already make commits durable.
+	// Raise synchronous_commit if it would not wait for the disk and a synchronous replica. All other values wait.
 	get.ExecParams(`SELECT set_config('synchronous_commit', 'on', false)
-		WHERE current_setting('synchronous_commit') = 'off'`, nil, nil, nil, nil)
+		WHERE current_setting('synchronous_commit') IN ('off', 'local')`, nil, nil, nil, nil)
 	read, err := pg.ExecBatch(ctx, &get).ReadAll()
 	if err != nil {
 		return fmt.Errorf("read the session's settings: %w", err)

@@ -159,9 +159,12 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []inspection.Problem) 
 	defer cancel()
 	s := j.store
 	var p clusterState
-	var lost []inspection.Problem
+	var lost, replica []inspection.Problem
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return append(p.reads(s.w.monotonic, ""), lostRecordWarningsQuery(s.Now()).allInto(&lost)).run(ctx, q)
+		return append(p.reads(s.w.monotonic, ""),
+			lostRecordWarningsQuery(s.Now()).allInto(&lost),
+			replicaWarningQuery().allInto(&replica),
+		).run(ctx, q)
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -176,7 +179,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []inspection.Problem) 
 	if err != nil {
 		return warnings
 	}
-	return slices.Concat(warnings, p.listDoubts(0, ""), lost)
+	return slices.Concat(replica, warnings, p.listDoubts(0, ""), lost)
 }
 
 // Forget gives up waiting for a node that is gone, so that parts can pass again. Any results left in that node's

@@ -5,12 +5,14 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // lostRecord notes that the shared database has lost or rejected data about a part. That data may have shown a defect,
@@ -136,19 +138,27 @@ func (t *Tx) commitWithReceipt(commit func() error) error {
 			return err
 		}
 	}
-	if err := commit(); err != nil {
-		return err
+	err := commit()
+	switch {
+	case err == nil:
+		j.appendCommitted(t.ctx, r)
+	// The database may show the change now, and lose it in a failover. The receipt can only stop parts, so it is safe
+	// in either case. The commands are left out, because shipping would carry out one that was never committed.
+	case errors.Is(err, postgres.ErrOutcomeUnknown) && r.Receipt != nil:
+		j.appendCommitted(t.ctx, journalRecord{Receipt: r.Receipt})
 	}
-	// If the journal write fails, queue the record for a retry. Do not return the error, because the database commit
-	// has succeeded.
-	if _, err := j.append(t.ctx, r); err != nil {
+	return err
+}
+
+// appendCommitted journals a change that is already in the database. If that fails, it queues the record for a retry.
+func (j *Journal) appendCommitted(ctx context.Context, r journalRecord) {
+	if _, err := j.append(ctx, r); err != nil {
 		const text = "a change is in the database and not yet in the journal: a restore of the database would lose it"
-		j.store.log.Error(text, "serials", t.stopped, "error", err)
+		j.store.log.Error(text, "error", err)
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		j.unwritten = append(j.unwritten, r)
 	}
-	return nil
 }
 
 // appendUnwritten adds changes to the journal that so far exist only in the database. These are corrected verdicts, and

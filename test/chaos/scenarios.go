@@ -50,6 +50,7 @@ var scenarios = []scenario{
 	{name: "db-restore", run: databaseRestored},
 	{name: "db-old-primary", prepare: addReplica, run: oldPrimary},
 	{name: "db-accept", prepare: addReplica, run: acceptRestore},
+	{name: "db-cancelled-commit", prepare: addReplica, run: cancelledCommit},
 	{name: "db-late-order", run: lateOrder},
 	{name: "db-upgrade", run: upgrade},
 	{

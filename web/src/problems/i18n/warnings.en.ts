@@ -123,6 +123,8 @@ export const warnings = {
     `Node ${p.node} has the camera ${p.camera} and does not reach the database, so that station’s parts are refused. Start the node, or check its network.`,
   RECORDS_LOST: (p: Params) =>
     `A record of part ${p.serial} was lost, so the part needs a repair and a new inspection. Such parts in the last week: ${p.count}.`,
+  REPLICA_WAITS:
+    'The database waits for its synchronous replica, so parts are refused. Start the replica, or let the database carry on without it.',
   NODES_BEHIND: (p: Params) =>
     `This change has not reached ${p.nodes}. Until that node has the database again, its cameras may pass parts under the old rules.`,
   NODES_MAYBE_BEHIND:

@@ -100,6 +100,7 @@ export const warnings: typeof en = {
     `连接相机 ${p.camera} 的节点 ${p.node} 无法访问数据库，该工位的工件无法通过。请启动该节点，或检查其网络。`,
   RECORDS_LOST: (p) =>
     `工件 ${p.serial} 的记录已丢失，需要返修并重新检测。过去一周共有 ${p.count} 个此类工件。`,
+  REPLICA_WAITS: '数据库正在等待其同步副本，工件无法通过。请启动该副本，或让数据库不再等待它。',
   NODES_BEHIND: (p) =>
     `此更改尚未到达节点 ${p.nodes}。该节点重新连上数据库之前，其相机仍可能按旧规则放行工件。`,
   NODES_MAYBE_BEHIND: '无法确定此更改是否已到达所有节点。请检查各节点是否都在运行。',
