@@ -19,6 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/delivery"
@@ -114,6 +115,21 @@ func deliveryFeature(t *testing.T, st *store.Store) api.Feature {
 		delivery.SQLStore{Store: st}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	noError(t, err)
 	return outbox.Feature()
+}
+
+func TestOnlyAnAdminSeesAReceiversAnswer(t *testing.T) {
+	secure := startSecureServer(t)
+	refused := delivery.RefusedPart{Consumer: "mes", Part: partID, Answer: "T0P"}
+	noError(t, delivery.SQLStore{Store: secure.store}.AddDeadLetter(t.Context(), refused))
+	for role, want := range map[access.Role]string{access.Admin: "T0P", access.Engineer: ""} {
+		key := secure.createKey(t, access.Principal{Name: string(role), Role: role})
+		resp, err := assayv1.NewDeliveryServiceClient(secure.tlsConn).
+			ListDeliveries(withKey(testContext(t), key), &assayv1.ListDeliveriesRequest{})
+		noError(t, err)
+		if got := resp.GetDeliveries()[0].GetLatestRefused()[0].GetAnswer(); got != want {
+			t.Errorf("%s sees %q, want %q", role, got, want)
+		}
+	}
 }
 
 func TestDeliveries(t *testing.T) {

@@ -106,8 +106,15 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	}
 	for _, d := range resp.GetDeliveries() {
 		for _, r := range d.GetLatestRefused() {
+			part := r.GetId()
+			if r.GetSerial() != "" {
+				part = fmt.Sprintf("%s (%s)", cli.Sanitize(r.GetSerial()), part)
+			}
 			fmt.Fprintf(a.Out, "%s refused part %s, revision %d, at %s: %s\n",
-				d.GetName(), r.GetId(), r.GetRevision(), cli.FormatTimestamp(r.GetAt()), cli.Sanitize(r.GetError()))
+				d.GetName(), part, r.GetRevision(), cli.FormatTimestamp(r.GetAt()), cli.Sanitize(r.GetError()))
+			if r.GetAnswer() != "" {
+				fmt.Fprintf(a.Out, "  Its answer began: %s\n", cli.Sanitize(r.GetAnswer()))
+			}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -48,15 +49,17 @@ func (s handlers) ListDeliveries(
 			AwaitsTakeover: awaitsTakeover,
 		}
 		for _, r := range d.Latest {
-			m.LatestRefused = append(
-				m.LatestRefused,
-				&assayv1.RefusedPart{
-					Id:       string(r.Part),
-					Revision: r.Revision,
-					Error:    r.Error,
-					At:       proto.FromTime(r.At),
-				},
-			)
+			refused := &assayv1.RefusedPart{
+				Id:       string(r.Part),
+				Serial:   r.Serial,
+				Revision: r.Revision,
+				Error:    r.Error,
+				At:       proto.FromTime(r.At),
+			}
+			if access.Caller(ctx).Role.Grants(access.Administer) {
+				refused.Answer = r.Answer
+			}
+			m.LatestRefused = append(m.LatestRefused, refused)
 		}
 		resp.Deliveries = append(resp.Deliveries, m)
 	}

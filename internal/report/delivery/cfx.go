@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -45,10 +47,11 @@ type cfxSink struct {
 	store  Store
 	check  interlock.CheckFunc
 
-	mu     sync.Mutex // mu is held while a message is sent, for at most requestTimeout.
-	socket net.Conn   // nil while not connected
-	conn   *amqp.Conn
-	sender *amqp.Sender
+	mu      sync.Mutex // mu is held while a message is sent, for at most requestTimeout.
+	socket  net.Conn   // nil while not connected
+	conn    *amqp.Conn
+	session *amqp.Session
+	senders map[string]*amqp.Sender // by target address
 }
 
 func (*cfxSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
@@ -183,7 +186,8 @@ func (s *cfxSink) transfer(ctx context.Context, e cfx.Envelope) error {
 	case *amqp.StateAccepted:
 		return nil
 	case *amqp.StateReleased:
-		return fmt.Errorf("the message reached no queue: bind one to %s", s.Address)
+		return fmt.Errorf("the message reached no queue: bind one to %s, with a key that matches %s",
+			s.Address, *m.Properties.Subject)
 	default:
 		return fmt.Errorf("the broker rejects the message: check whether a queue of %s is full", s.Address)
 	}
@@ -192,12 +196,19 @@ func (s *cfxSink) transfer(ctx context.Context, e cfx.Envelope) error {
 // sendWithReceipt sends m and returns the broker's report on the delivery. A plain Send would succeed even if no queue
 // received the message. The caller must hold mu.
 func (s *cfxSink) sendWithReceipt(ctx context.Context, m *amqp.Message) (outcome amqp.DeliveryState, err error) {
-	if s.sender == nil {
+	if s.session == nil {
 		if err := s.connect(ctx); err != nil {
 			return nil, err
 		}
 	}
-	receipt, err := s.sender.SendWithReceipt(ctx, m, nil)
+	target := targetAddress(s.Address, *m.Properties.Subject)
+	if s.senders[target] == nil {
+		if s.senders[target], err = s.session.NewSender(ctx, target, nil); err != nil {
+			return nil, fmt.Errorf("cannot send to %s: %w: check that it exists, and that the user may write to it",
+				s.Address, err)
+		}
+	}
+	receipt, err := s.senders[target].SendWithReceipt(ctx, m, nil)
 	if err == nil {
 		outcome, err = receipt.Wait(ctx)
 	}
@@ -223,15 +234,20 @@ func (s *cfxSink) connect(ctx context.Context) (err error) {
 			"cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0", err,
 		)
 	}
-	session, err := s.conn.NewSession(ctx, nil)
-	if err == nil {
-		s.sender, err = session.NewSender(ctx, s.Address, nil)
+	if s.session, err = s.conn.NewSession(ctx, nil); err != nil {
+		return fmt.Errorf("the broker refuses a session: %w", err)
 	}
-	if err != nil {
-		return fmt.Errorf("cannot send to %s: %w: check that it exists, and that the user may write to it",
-			s.Address, err)
-	}
+	s.senders = map[string]*amqp.Sender{}
 	return nil
+}
+
+// targetAddress adds the routing key to an address of RabbitMQ 4 that names only an exchange. RabbitMQ ignores a
+// message's subject, and would route with an empty key. Any other address stays as it is.
+func targetAddress(address, routingKey string) string {
+	if exchange, ok := strings.CutPrefix(address, "/exchanges/"); !ok || strings.Contains(exchange, "/") {
+		return address
+	}
+	return address + "/" + strings.ReplaceAll(url.QueryEscape(routingKey), "+", "%20")
 }
 
 func (s *cfxSink) disconnect() {
@@ -246,7 +262,8 @@ func (s *cfxSink) disconnect() {
 	}
 	s.socket = nil
 	s.conn = nil
-	s.sender = nil
+	s.session = nil
+	s.senders = nil
 }
 
 // amqpMessage encodes an envelope with the same headers as the CFX SDK, because brokers route by these headers.

@@ -29,10 +29,10 @@ const rabbitDefinitions = `{
   "vhosts": [{"name": "plant"}],
   "users": [{"name": "assay", "password": "right", "tags": []}],
   "permissions": [{"user": "assay", "vhost": "plant", "configure": ".*", "write": ".*", "read": ".*"}],
-  "exchanges": [{"name": "cfx", "vhost": "plant", "type": "fanout", "durable": true}],
+  "exchanges": [{"name": "cfx", "vhost": "plant", "type": "topic", "durable": true}],
   "queues": [{"name": "mes", "vhost": "plant", "durable": true},
     {"name": "full", "vhost": "plant", "durable": true, "arguments": {"x-max-length": 0, "x-overflow": "reject-publish"}}],
-  "bindings": [{"source": "cfx", "vhost": "plant", "destination": "mes", "destination_type": "queue", "routing_key": ""}]
+  "bindings": [{"source": "cfx", "vhost": "plant", "destination": "mes", "destination_type": "queue", "routing_key": "Assay.l.*.CFX.#"}]
 }`
 
 // startRabbitMQ starts a RabbitMQ broker with TLS. It returns a CFX destination that sends to the broker, and a

@@ -47,6 +47,8 @@ type consumer struct {
 	// failedAt is when deliveries from this node began to fail, or zero. It is reset when the node acquires the lease.
 	failedAt time.Time
 	sinkErr  error // the last error that sink.run reported on this node
+
+	pausedUntil time.Time // Until then, the receiver has asked for no requests.
 }
 
 // rewind moves the consumer back to cursor, so that later events are delivered again. A cursor ahead of the current

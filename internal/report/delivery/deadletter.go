@@ -21,25 +21,38 @@ func (c *consumer) addDeadLetter(ctx context.Context, run trace.Run, why error) 
 		c.log.Warn("a part was not delivered: it is set aside and tried again",
 			"part", run.ID, "serial", run.Serial, "error", why)
 	}
-	return c.store.AddDeadLetter(ctx, RefusedPart{
+	refused := RefusedPart{
 		Consumer: c.Name,
 		Part:     run.ID,
 		Revision: run.Revision,
 		Error:    inspection.TruncateDetail(why.Error()),
 		At:       time.Now(),
-	})
+	}
+	if answer, ok := errors.AsType[*answerError](why); ok {
+		refused.Answer = answer.body
+	}
+	return c.store.AddDeadLetter(ctx, refused)
 }
 
 // retryPart makes another attempt to send a part that the receiver refused, using the part's current state. It returns
 // true if the part was accepted or no longer needs to be sent.
 func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done bool, err error) {
-	c.sending.Lock()
-	defer c.sending.Unlock()
-	run, obsolete, err := c.reloadPart(ctx, id)
-	if err != nil {
-		return false, err
+	for c.pauseLeft() > 0 {
+		if !syncutil.Sleep(ctx, c.pauseLeft()) {
+			return false, ctx.Err()
+		}
 	}
-	return obsolete || c.send(ctx, run, chainLink{}) == nil, nil
+	c.sending.Lock()
+	run, obsolete, err := c.reloadPart(ctx, id)
+	if err != nil || obsolete {
+		c.sending.Unlock()
+		return obsolete, err
+	}
+	refusal := c.send(ctx, run, chainLink{})
+	c.sending.Unlock()
+	// Only the dead letters wait, because a part that is known to be refused must not pause the new ones.
+	syncutil.Sleep(ctx, c.throttleWait(refusal, 1))
+	return refusal == nil, nil
 }
 
 // reloadPart reads a part again before its delivery is retried, so that an outdated PASS is never sent. It sets
@@ -110,5 +123,9 @@ type RefusedPart struct {
 	Part     inspection.ResultID
 	Revision uint64
 	Error    string
-	At       time.Time
+	// Answer is the start of the body of a webhook's answer. Show it only to an admin, because it may echo a token.
+	Answer string
+	At     time.Time
+	// Serial is the part's present serial. Only Outbox.Deliveries sets it.
+	Serial string
 }

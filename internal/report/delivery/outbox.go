@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -204,6 +205,13 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []Status, err error) {
 		}
 		if d.Refused, d.Latest, err = o.store.DeadLetters(ctx, c.Name); err != nil {
 			return nil, err
+		}
+		for i, refused := range d.Latest {
+			run, err := o.store.GetRun(ctx, refused.Part)
+			if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+				return nil, err
+			}
+			d.Latest[i].Serial = run.Serial
 		}
 		all = append(all, d)
 	}

@@ -43,6 +43,8 @@ type mes struct {
 	answer   func(serial string) int
 	accepted []string // accepted lists the accepted parts, each in the form "SERIAL VERDICT".
 	tries    map[string]int
+	// retryAfter is the header Retry-After of an answer with the status 503.
+	retryAfter string
 }
 
 func newMES(t *testing.T) *mes {
@@ -71,7 +73,13 @@ func (m *mes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if status == http.StatusFound {
 		w.Header().Set("Location", "/elsewhere")
 	}
+	if status == http.StatusServiceUnavailable && m.retryAfter != "" {
+		w.Header().Set("Retry-After", m.retryAfter)
+	}
 	w.WriteHeader(status)
+	if status == http.StatusUnprocessableEntity {
+		fmt.Fprint(w, "unknown serial\n for token T0P")
+	}
 }
 
 func (m *mes) setAnswer(answer func(serial string) int) {

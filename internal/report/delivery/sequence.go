@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -80,6 +81,6 @@ func (c *consumer) waitToRetry(ctx context.Context, failures int, why error) err
 	if failures >= minFailures && ctx.Err() == nil {
 		c.recordFailure(ctx, why)
 	}
-	syncutil.Sleep(ctx, c.Backoff(min(failures, maxBackoffSteps)))
+	syncutil.Sleep(ctx, cmp.Or(c.throttleWait(why, failures), c.Backoff(min(failures, maxBackoffSteps))))
 	return ctx.Err()
 }

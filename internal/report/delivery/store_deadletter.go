@@ -23,6 +23,7 @@ func (s SQLStore) AddDeadLetter(ctx context.Context, a RefusedPart) error {
 			{"part", string(a.Part)},
 			{"revision", int64(a.Revision)},
 			{"error", a.Error},
+			{"answer", a.Answer},
 			{"at", a.At.UnixMicro()},
 		})
 	})
@@ -91,6 +92,7 @@ func selectDeadLetters(terms string, args ...any) store.Query[RefusedPart] {
 			{"part", &a.Part},
 			{"revision", &a.Revision},
 			{"error", &a.Error},
+			{"answer", &a.Answer},
 			{"at", store.TimeColumn{&a.At}},
 		}
 	}, "dead_letters WHERE consumer = $1 "+terms, args...)

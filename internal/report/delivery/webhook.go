@@ -95,16 +95,43 @@ func (s *webhookSink) post(ctx context.Context, event, id string, body []byte) e
 		return transportError(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // Drain the body, so that the connection can be reused.
-	switch code := resp.StatusCode; {
-	case code >= 200 && code < 300:
+	start, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswer)) // The status decides, even if the body breaks off.
+	_, _ = io.CopyN(
+		io.Discard,
+		resp.Body,
+		64<<10,
+	) // Drain the body, so that the connection can be reused.
+	if resp.StatusCode >= 200 && resp.StatusCode < 300 {
 		return nil
-	case code == http.StatusBadRequest, code == http.StatusUnauthorized, code == http.StatusForbidden:
-		return fmt.Errorf("the receiver says %d %s (if all parts fail, compare the secret and clock on both sides)",
-			code, http.StatusText(code))
-	default:
-		return fmt.Errorf("the receiver says %d %s", code, http.StatusText(code))
 	}
+	retryAfter, hasRetryAfter := parseRetryAfter(resp.Header)
+	return &answerError{
+		status: resp.StatusCode,
+		body:   strings.Join(strings.Fields(strings.ToValidUTF8(string(start), "")), " "),
+		throttles: resp.StatusCode == http.StatusTooManyRequests ||
+			resp.StatusCode == http.StatusServiceUnavailable && hasRetryAfter,
+		retryAfter: retryAfter,
+	}
+}
+
+// maxAnswer is how many bytes of a receiver's answer are kept with a dead letter.
+const maxAnswer = 200
+
+// answerError is a webhook's answer with a status other than 2xx.
+type answerError struct {
+	status     int
+	body       string        // body is the start of the answer. It is not part of the error's text.
+	throttles  bool          // The receiver asks for fewer requests.
+	retryAfter time.Duration // 0 if the receiver names no time
+}
+
+func (e *answerError) Error() string {
+	text := fmt.Sprintf("the receiver says %d %s", e.status, http.StatusText(e.status))
+	switch e.status {
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
+		return text + " (if all parts fail, compare the secret and clock on both sides)"
+	}
+	return text
 }
 
 var errUnknownCA = errors.New("the receiver's certificate is signed by an unknown CA: name the plant's CA in ca_file")

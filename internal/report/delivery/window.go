@@ -1,11 +1,12 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/inspection/trace"
@@ -17,6 +18,9 @@ const (
 	windowSize = 2 * pageSize
 	// minFailures is the number of failed delivery attempts after which a part may become a dead letter.
 	minFailures = 3
+	// maxThrottles is how often a receiver may ask to slow down for one part, while it takes the others, before the
+	// part counts as refused. Until then the part holds the cursor back.
+	maxThrottles = 12
 )
 
 // message is a part that has still to be delivered.
@@ -27,18 +31,27 @@ type message struct {
 	event    uint64
 	due      time.Time
 	failures int
-	err      error // the error from the last attempt
+	// throttles counts the attempts to which the receiver answered that it gets too many requests.
+	throttles int
+	err       error // the error from the last attempt
 	// othersAccepted is true if the receiver has accepted another part since this message was last sent. That suggests
 	// that the receiver works, and this message is at fault.
 	othersAccepted bool
 	done           bool
 }
 
+// isSingledOut reports whether the receiver keeps throttling this message while it takes others. Its answer then says
+// nothing about the receiver's load, and must not pause them.
+func (m *message) isSingledOut() bool { return m.othersAccepted && m.throttles >= minFailures-1 }
+
 // windowFeed delivers messages about parts in parallel, from a sliding window of undelivered messages in event order.
 //
 // A bad message should become a dead letter, whereas a broken receiver should be retried. The HTTP status cannot tell
 // the two apart: a wrong secret may give 400, and an unknown serial 500. So the feed keeps sending later messages, and
 // treats a message as bad only if it still fails after another has been accepted.
+//
+// An answer that asks for fewer requests is no failure of its message. It pauses the whole consumer, which then sends
+// one message at a time until a round has gone through.
 type windowFeed struct {
 	*consumer
 	messages []*message
@@ -46,6 +59,9 @@ type windowFeed struct {
 	// probeAt is the earliest time at which probe may send the next test message to the receiver.
 	probeAt time.Time
 	probes  int // probes counts the consecutive failed attempts to test the receiver.
+	// pauses counts the rounds that ended in a pause since the receiver last accepted a message.
+	pauses int
+	isSlow bool // The last round ended in a pause.
 }
 
 func newWindowFeed(c *consumer) *windowFeed {
@@ -78,7 +94,7 @@ func (w *windowFeed) cursor() uint64 {
 func (w *windowFeed) untilNextDue() time.Duration {
 	wait := maxIdleWait
 	for _, m := range w.messages {
-		wait = min(wait, max(0, time.Until(m.due)))
+		wait = min(wait, max(w.pauseLeft(), time.Until(m.due)))
 	}
 	return wait
 }
@@ -111,7 +127,7 @@ func (w *windowFeed) fill(ctx context.Context, wait time.Duration) error {
 // otherwise fill the send window and block all later ones. It sends the newest part out of order, and marks the
 // receiver healthy if that succeeds. The part is sent again in its turn.
 func (w *windowFeed) probe(ctx context.Context) error {
-	if time.Now().Before(w.probeAt) {
+	if time.Now().Before(w.probeAt) || w.isSlow || w.pauseLeft() > 0 {
 		return nil
 	}
 	newest, err := w.store.ListRuns(ctx, w.pageQuery())
@@ -134,6 +150,7 @@ func (w *windowFeed) probe(ctx context.Context) error {
 // waiting for their last retry become due at once.
 func (w *windowFeed) markReceiverHealthy() {
 	w.probes = 0
+	w.pauses = 0
 	w.probeAt = time.Time{}
 	for _, m := range w.messages {
 		m.othersAccepted = true
@@ -143,31 +160,31 @@ func (w *windowFeed) markReceiverHealthy() {
 	}
 }
 
-// sendRound makes one attempt to send each due message. It returns an error only if ctx ends or the store fails.
+// sendRound makes one attempt to send each due message, unless the receiver pauses the consumer first. It returns an
+// error only if ctx ends or the store fails.
 func (w *windowFeed) sendRound(ctx context.Context) error {
-	due, err := w.sendDue(ctx)
+	sent, err := w.sendDue(ctx)
 	if err != nil {
 		return err
 	}
 	var accepted bool
 	var fault error // an error that suggests that the receiver itself is failing
-	for _, m := range due {
+	for _, m := range sent {
 		if m.err == nil {
 			m.done = true
 			accepted = true
 			continue
 		}
-		switch m.failures++; {
-		case m.othersAccepted && m.failures >= minFailures:
+		isRefused, isFault := w.countFailure(m)
+		if isRefused {
 			if err := w.addDeadLetter(ctx, m.run, m.err); err != nil {
 				return err
 			}
 			m.done = true
-		case m.failures >= minFailures:
+		} else if isFault {
 			fault = m.err
 		}
 		m.othersAccepted = false
-		m.due = time.Now().Add(w.Backoff(m.failures))
 	}
 	w.messages = slices.DeleteFunc(w.messages, func(m *message) bool { return m.done })
 	if accepted {
@@ -178,32 +195,67 @@ func (w *windowFeed) sendRound(ctx context.Context) error {
 	return nil
 }
 
-// sendDue posts the messages that are due, and returns them with their errors.
-func (w *windowFeed) sendDue(ctx context.Context) (due []*message, err error) {
-	for _, m := range w.messages {
-		if time.Now().Before(m.due) {
-			continue
+// countFailure notes that an attempt to send m has failed, and sets the time of the next one. It reports whether the
+// receiver refuses this part, or else whether the receiver itself seems to be failing.
+func (w *windowFeed) countFailure(m *message) (isRefused, isFault bool) {
+	wait := w.throttleWait(m.err, m.throttles+1)
+	if wait == 0 {
+		m.failures++
+		m.due = time.Now().Add(w.Backoff(m.failures))
+		return m.othersAccepted && m.failures >= minFailures, m.failures >= minFailures
+	}
+	isSingledOut := m.isSingledOut()
+	m.throttles++
+	if !isSingledOut {
+		return false, w.pauses >= minFailures
+	}
+	m.due = time.Now().Add(max(wait, w.Backoff(m.throttles)))
+	return m.throttles >= maxThrottles, false
+}
+
+// sendDue posts the messages that are due until the consumer is paused, and returns those that it has sent, with their
+// errors.
+func (w *windowFeed) sendDue(ctx context.Context) (sent []*message, err error) {
+	due := slices.DeleteFunc(slices.Clone(w.messages), func(m *message) bool { return time.Now().Before(m.due) })
+	if len(due) == 0 || w.pauseLeft() > 0 {
+		return nil, nil
+	}
+	// A message that was throttled again after a pause goes last, in case the receiver takes the others.
+	slices.SortStableFunc(due, func(a, b *message) int { return cmp.Compare(max(a.throttles, 1), max(b.throttles, 1)) })
+	parallel := maxParallel
+	if w.isSlow {
+		parallel = 1
+	}
+	var requests sync.WaitGroup
+	var isPaused atomic.Bool
+	slots := make(chan struct{}, parallel)
+	for _, m := range due {
+		if slots <- struct{}{}; isPaused.Load() {
+			break
 		}
-		if m.failures > 0 {
+		// The verdict may have changed while the message waited.
+		if m.failures+m.throttles > 0 || w.isSlow {
 			if m.run, m.done, err = w.reloadPart(ctx, m.run.ID); err != nil {
-				return nil, err
+				break
 			}
 		}
-		if !m.done {
-			due = append(due, m)
+		if m.done {
+			<-slots
+			continue
 		}
-	}
-	var g errgroup.Group
-	g.SetLimit(maxParallel)
-	for _, m := range due {
-		g.Go(func() error {
+		sent = append(sent, m)
+		requests.Go(func() {
+			defer func() { <-slots }()
 			m.err = w.send(ctx, m.run, chainLink{})
-			return nil
+			if wait := w.throttleWait(m.err, w.pauses+1); wait > 0 && !m.isSingledOut() {
+				w.pause(wait)
+				isPaused.Store(true)
+			}
 		})
 	}
-	_ = g.Wait() // Each goroutine returns nil and stores its error in m.err.
-	if err := ctx.Err(); err != nil {
-		return nil, err
+	requests.Wait()
+	if w.isSlow = isPaused.Load(); w.isSlow {
+		w.pauses++
 	}
-	return due, nil
+	return sent, cmp.Or(err, ctx.Err())
 }

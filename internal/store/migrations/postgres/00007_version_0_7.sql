@@ -3,6 +3,9 @@
 -- this migration.
 ALTER TABLE results ADD COLUMN max_age BIGINT NOT NULL DEFAULT 0;
 
+-- answer is the start of the body with which a webhook refused the part.
+ALTER TABLE dead_letters ADD COLUMN answer TEXT COLLATE "C" NOT NULL DEFAULT '';
+
 -- examined counts the parts that the search has found in the scope. It is NULL for a containment from before this
 -- migration.
 ALTER TABLE containments ADD COLUMN examined BIGINT;

@@ -98,8 +98,11 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
           empty=""
           columns={[
             { title: text.refusedAt, cell: ({ at }) => time(at) },
-            { title: text.part, cell: ({ id }) => <code>{id}</code> },
-            { title: text.answer, cell: ({ error }) => <code>{error}</code> },
+            { title: text.part, cell: ({ id, serial }) => serial || <code>{id}</code> },
+            {
+              title: text.answer,
+              cell: ({ error, answer }) => <code>{answer ? `${error}: ${answer}` : error}</code>,
+            },
           ]}
         />
       )}
