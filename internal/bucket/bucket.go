@@ -185,5 +185,10 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	}
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
-	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+	err := b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+	// S3 answers 204 for a missing object, but Google's compatible API answers 404.
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return err
 }
