@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -92,11 +93,24 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 		)
 	}
 	m.gossipAddr = gossipAddress(m.list.LocalNode())
+	if err := checkAdvertised(netip.MustParseAddr(mc.BindAddr), m.gossipAddr.Addr()); err != nil {
+		return nil, errors.Join(err, m.list.Shutdown())
+	}
 	if m.host == "" {
 		m.host = m.gossipAddr.Addr().String()
 	}
 	reg.MustRegister(&collector{m})
 	return m, nil
+}
+
+// checkAdvertised refuses an address at which other nodes would dial themselves. Debian, for example, resolves a PC's
+// own name to 127.0.1.1. A node that listens only on loopback has all its peers on this machine.
+func checkAdvertised(listen, advertised netip.Addr) error {
+	if advertised.IsUnspecified() || advertised.IsLoopback() && !listen.IsLoopback() {
+		return fmt.Errorf("%w: this node would tell the others to reach it at %s, where they would find themselves: "+
+			"set cluster.advertise to its IP address in the plant's network", inspection.ErrInvalid, advertised)
+	}
+	return nil
 }
 
 // memberlistConfig builds memberlist's configuration. It also sets m.host if Config.Advertise is given.

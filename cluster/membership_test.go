@@ -280,6 +280,53 @@ func TestJoinRequiresSameLabelAndKey(t *testing.T) {
 	waitFor(t, b, "the first key is understood", hasNames("a"))
 }
 
+func TestHostOf128CharactersFitsTheGossip(t *testing.T) {
+	host := strings.Repeat("x", 128)
+	sent := Member{
+		Store:        "01JD0000000000000000000000",
+		Database:     "0b9d4c52-6f0e-4a55-9d57-0c1f2a3b4c5d",
+		Version:      "v0.7.0-123-g0123456789-dirty",
+		Protocol:     inspection.Protocol,
+		Draining:     true,
+		FencingToken: FencingToken{System: 1, TimelineID: 1},
+		GRPC:         host + ":17070",
+		HTTP:         host + ":17071",
+		PeerHost:     "192.168.100.100",
+	}
+	meta, err := encodeMeta(sent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, ok := decodeMember(gossipName("a", sent.Store), meta)
+	if !ok || got.GRPC != sent.GRPC || got.HTTP != sent.HTTP {
+		t.Errorf("got %s and %s", got.GRPC, got.HTTP)
+	}
+}
+
+func TestNodeOnANetworkAdvertisesNoLoopbackAddress(t *testing.T) {
+	for _, c := range []struct {
+		listen, advertise string
+		isRefused         bool
+	}{
+		{"0.0.0.0:0", "127.0.1.1", true},
+		{"0.0.0.0:0", "0.0.0.0", true},
+		{"127.0.0.1:0", "0.0.0.0", true},
+		{"127.0.0.1:0", "127.0.0.1", false},
+		{"0.0.0.0:0", "192.0.2.1", false},
+	} {
+		cfg := testConfig("a", "1")
+		cfg.Listen = c.listen
+		cfg.Advertise = c.advertise
+		m, err := New(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		if err == nil {
+			kill(m)
+		}
+		if errors.Is(err, inspection.ErrInvalid) != c.isRefused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
 func TestOversizedMetadataIsRejected(t *testing.T) {
 	m := newNode(t, testConfig("a", "1"))
 	err := m.Join(t.Context(), strings.Repeat("x", 200)+":7070", strings.Repeat("y", 200)+":7071")

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"unicode/utf8"
 
@@ -22,7 +23,7 @@ func encodeMeta(m Member) ([]byte, error) {
 	b, err := pb.Marshal(&assayv1.MemberMeta{
 		Store:    m.Store,
 		Grpc:     m.GRPC,
-		Http:     m.HTTP,
+		Http:     withoutHostOf(m.GRPC, m.HTTP),
 		Version:  m.Version,
 		Protocol: uint32(m.Protocol),
 		Draining: m.Draining,
@@ -50,6 +51,15 @@ func encodeMeta(m Member) ([]byte, error) {
 	return b, nil
 }
 
+// withoutHostOf returns address as ":port" if its host is that of `other`, and otherwise unchanged. A load balancer's
+// name is too long to be sent twice.
+func withoutHostOf(other, address string) string {
+	if host, _, err := net.SplitHostPort(other); err == nil && address == withHost(address, host) {
+		return withHost(address, "")
+	}
+	return address
+}
+
 // decodeMember parses another node's name and metadata, and reports whether they are valid. It does not retain meta.
 func decodeMember(name string, meta []byte) (Member, bool) {
 	cut := strings.LastIndexByte(name, '/')
@@ -72,6 +82,10 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 		Database:     m.GetDatabase(),
 		FencingToken: decodeFencingToken(m.GetTimeline()),
 		PeerHost:     m.GetPeerHost(),
+	}
+	if strings.HasPrefix(got.HTTP, ":") {
+		host, _, _ := net.SplitHostPort(got.GRPC)
+		got.HTTP = withHost(got.HTTP, host)
 	}
 	// Ready is a Bloom filter of fixed size. Leave it empty if the other node sent a different size.
 	if len(m.GetReady()) == readyBytes {

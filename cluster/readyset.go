@@ -8,15 +8,15 @@ import (
 )
 
 // ReadySet tells other nodes which (recipe, model) pairs a node is ready to run. It is a Bloom filter, because gossip
-// metadata is limited to 512 bytes. Sets are comparable with ==.
+// metadata is limited to 512 bytes, which must also hold a host name of 128 characters. Sets are comparable with ==.
 //
-// The false positive rate is 0.01% with 50 pairs, and 1% with 200. A false positive does little harm: the node refuses
+// The false positive rate is 0.002% with 50 pairs, and 1.6% with 200. A false positive does little harm: the node refuses
 // the forwarded frame with ErrNotReady.
 type ReadySet [readyBytes]byte
 
 const (
-	readyBytes  = 256
-	readyHashes = 4 // hash functions per pair
+	readyBytes  = 216
+	readyHashes = 6 // hash functions per pair
 )
 
 // Has reports whether the set probably contains the job's recipe and model.
@@ -39,8 +39,8 @@ func (r *ReadySet) Add(recipe, model string) {
 	}
 }
 
-// readyBits returns the Bloom filter bits for a recipe and a model. The hash must never change, because nodes running
-// different versions of Assay read each other's filters.
+// readyBits returns the Bloom filter bits for a recipe and a model. The hash may change only with
+// inspection.Protocol, because nodes running different versions of Assay read each other's filters.
 func readyBits(recipe, model string) (bits [readyHashes]uint16) {
 	sum := sha256.Sum256([]byte(recipe + "\x00" + model))
 	for i := range bits {
