@@ -52,8 +52,7 @@ import (
 
 // These are the minimum requirements of the CUDA provider that `assayd runtime install cuda` installs.
 const (
-	minCUDAVersion    = 13000 // CUDA 13.0, in the format of cuDriverGetVersion
-	minCUDACapability = 75    // compute capability 7.5
+	minCUDAVersion = 13000 // CUDA 13.0, in the format of cuDriverGetVersion
 )
 
 const (
@@ -101,9 +100,9 @@ func (r *Runtime) cudaDevices() []device {
 			),
 		}
 		switch {
-		case 10*cards[i].major+cards[i].minor < minCUDACapability:
-			d.Problem = fmt.Sprintf("the card has compute capability %d.%d, and the provider needs 7.5: use webgpu",
-				cards[i].major, cards[i].minor)
+		case !hasCUDAKernels(int(cards[i].major), int(cards[i].minor)):
+			d.Problem = fmt.Sprintf("the card has compute capability %d.%d, and the provider has kernels only for "+
+				"7.5, 8.x, 9.0 and 12.0: use webgpu", cards[i].major, cards[i].minor)
 		case version < minCUDAVersion:
 			d.Problem = "the driver is too old for CUDA 13: install NVIDIA's driver 580 or newer, or use webgpu"
 		default:
@@ -117,6 +116,21 @@ func (r *Runtime) cudaDevices() []device {
 		}
 	}
 	return devices
+}
+
+// hasCUDAKernels reports whether the pinned provider can run on a card of the given compute capability. The provider
+// contains no PTX from which the driver could compile kernels, but only those for sm_75, 80, 86, 89, 90a and 120a, as
+// `cuobjdump --list-elf` shows. A kernel also runs on a higher minor version, unless its name ends in "a".
+func hasCUDAKernels(major, minor int) bool {
+	switch major {
+	case 7:
+		return minor >= 5
+	case 8:
+		return true
+	case 9, 12:
+		return minor == 0
+	}
+	return false
 }
 
 // cudaDriverProblem returns a message that tells the user why no NVIDIA card was found. The argument `status` is the

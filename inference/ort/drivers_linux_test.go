@@ -210,10 +210,19 @@ func TestDriverOfCUDAListsItsCards(t *testing.T) {
 		return
 	}
 	cards := newRuntime(t, Config{}).Select([]string{"cuda"})
-	want := "cuda:0=the card has compute capability 7.0, and the provider needs 7.5: use webgpu, " +
+	want := "cuda:0=the card has compute capability 7.0, and the provider has kernels only for " +
+		"7.5, 8.x, 9.0 and 12.0: use webgpu, " +
 		"cuda:1=the CUDA provider is not installed: " + installCUDA
 	if describe(cards) != want || cards[1].Name != "card 1" || !strings.HasSuffix(cards[1].Driver, "(CUDA 13.2)") {
 		t.Errorf("got %+v, want %s", cards, want)
+	}
+}
+
+func TestCardsWithoutKernelsAreKnown(t *testing.T) {
+	for capability, want := range map[int]bool{72: false, 75: true, 87: true, 90: true, 100: false, 120: true, 121: false} {
+		if got := hasCUDAKernels(capability/10, capability%10); got != want {
+			t.Errorf("compute capability %d: got %v", capability, got)
+		}
 	}
 }
 
