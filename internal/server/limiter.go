@@ -128,7 +128,7 @@ func (r *chargedRequest) receive(ctx context.Context, m any, read func(any) erro
 	q := quota.FromContext(ctx)
 	message, ok := m.(pb.Message)
 	if q == nil || !ok {
-		return read(m)
+		return readAnonymous(ctx, m, read)
 	}
 	done, err := q.AwaitReceive(ctx)
 	if err != nil {

@@ -53,11 +53,24 @@ func (s *InspectionService) InspectImage(
 ) (*assayv1.InspectImageResponse, error) {
 	began := time.Now()
 	body := s.newCallBody(ctx)
-	if err := readInTime(func() error { return body.readMessage(ctx) }, body.free); err != nil {
+	var isCompressed bool
+	read := func() (err error) {
+		isCompressed, err = body.readMessage(ctx)
+		return err
+	}
+	if err := readInTime(read, body.free); err != nil {
 		return nil, err
 	}
-	data, err := unmarshalCall(body.bytes(), request)
-	file := inspection.NewBuffer(body.free, data)
+	message := inspection.NewBuffer(body.free, body.bytes())
+	if isCompressed { // gRPC has already refused every encoding but gzip.
+		unpacked, err := s.gunzip(body.owner, message.Bytes())
+		if message.Release(); err != nil {
+			return nil, err
+		}
+		message = unpacked
+	}
+	data, err := unmarshalCall(message.Bytes(), request)
+	file := inspection.NewBuffer(message.Release, data)
 	defer file.Release()
 	if err != nil {
 		return nil, fmt.Errorf("%w: the message is not an InspectImageRequest: %w", inspection.ErrInvalid, err)
@@ -93,31 +106,28 @@ func readInTime(read func() error, free func()) error {
 	}
 }
 
-// readMessage fills the body with the request message of the gRPC call that ctx belongs to.
-func (b *callBody) readMessage(ctx context.Context) error {
+// readMessage fills the body with the request message of the gRPC call that ctx belongs to, as it was sent.
+func (b *callBody) readMessage(ctx context.Context) (isCompressed bool, _ error) {
 	from, ok := grpc.ServerTransportStreamFromContext(ctx).(messageReader)
 	if !ok {
-		return errors.New("this version of grpc-go cannot read a message's length prefix")
+		return false, errors.New("this version of grpc-go cannot read a message's length prefix")
 	}
 	var prefix [5]byte // a flag for compression, and the message's length
 	if from.ReadMessageHeader(prefix[:]) != nil {
-		return errIncomplete
-	}
-	if prefix[0] != 0 {
-		return fmt.Errorf("%w: the request is compressed: send it without compression", inspection.ErrInvalid)
+		return false, errIncomplete
 	}
 	if err := b.grow(int64(binary.BigEndian.Uint32(prefix[1:]))); err != nil {
-		return err
+		return false, err
 	}
 	for chunk := range slices.Chunk(b.bytes(), readChunk) {
 		data, err := from.Read(len(chunk))
 		if err != nil {
-			return errIncomplete
+			return false, errIncomplete
 		}
 		data.CopyTo(chunk)
 		data.Free()
 	}
-	return nil
+	return prefix[0] != 0, nil
 }
 
 // unmarshalCall decodes all fields but the image into request. It returns the image as a part of wire, to avoid a copy.
