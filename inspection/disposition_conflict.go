@@ -9,16 +9,16 @@ import (
 // author has not seen. revision is the current revision of the result or part, and recorded lists the dispositions so
 // far.
 //
-// If d.Revision is set, it must equal revision. The author has then seen every disposition, and may overrule any of
-// them.
+// If d.Revision equals revision, the author has seen every disposition, and may overrule any of them. Any other revision
+// is refused, unless d stops the part. Losing such a disposition could let a bad part pass.
 //
-// If d.Revision is 0, d must not relax another operator's disposition. It may still make the verdict stricter, or
-// change the author's own dispositions.
+// If d.Revision is 0, or if it is outdated and d stops the part, d must not relax another operator's disposition. It may
+// still make the verdict stricter, or change the author's own dispositions.
 func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) error {
-	if d.Revision != 0 {
-		if d.Revision == revision {
-			return nil
-		}
+	if d.Revision != 0 && d.Revision == revision {
+		return nil
+	}
+	if d.Revision != 0 && !d.Stops() {
 		latest := ""
 		if n := len(recorded); n > 0 {
 			latest = fmt.Sprintf(" (latest disposition: %s by %s)", recorded[n-1].Kind, recorded[n-1].Operator)
@@ -56,7 +56,7 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 		softens := func(a Disposition) bool { return a.Softens(other) }
 		if !remains[other.ID] || slices.ContainsFunc(added, softens) {
 			return fmt.Errorf(
-				"%w: %s states no revision and would overrule %s by %s: "+
+				"%w: %s does not state the current revision and would overrule %s by %s: "+
 					"show that to the person, and send the revision that was shown",
 				ErrStale,
 				d.Kind,
@@ -68,11 +68,16 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 	return nil
 }
 
+// Stops reports whether d keeps its part from passing, because it reports a defect or puts the part on hold.
+func (d Disposition) Stops() bool {
+	return slices.Contains([]DispositionKind{RealDefect, Escape, JudgedBad, Inconclusive}, d.Kind)
+}
+
 // Softens reports whether d would replace the earlier disposition with a more lenient disposition.
 func (d Disposition) Softens(earlier Disposition) bool {
 	switch d.Kind {
 	case JudgedGood:
-		return slices.Contains([]DispositionKind{RealDefect, Escape, JudgedBad, Inconclusive}, earlier.Kind)
+		return earlier.Stops()
 	case Inconclusive:
 		return earlier.Kind == JudgedBad
 	case FalseCall:

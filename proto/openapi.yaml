@@ -1974,7 +1974,7 @@ paths:
     post:
       tags:
         - Review
-      description: Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It returns ALREADY_EXISTS if the id was used for a different decision. Results that are unknown or have changed are skipped. A bulk decision also never overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision. JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is inspected again and does not pass.
+      description: Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It returns ALREADY_EXISTS if the id was used for a different decision. Unknown results are skipped, and JUDGED_GOOD also skips the results that have changed. A bulk decision never overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision. JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is inspected again and does not pass.
       operationId: recordBulkDecision
       parameters:
         - name: id
@@ -4240,7 +4240,7 @@ paths:
     get:
       tags:
         - Reports
-      description: Streams a table or training data as a file. If the export fails midway, the connection is reset. The parts table supports only the filters of GET /v1/parts.
+      description: Streams a table or training data as a file. If the export fails midway, the connection is reset.
       operationId: export
       parameters:
         - name: table
@@ -4375,6 +4375,36 @@ paths:
           description: Leaves out the known parts that are used to test a station (challenge parts).
           schema:
             type: boolean
+        - name: view
+          in: query
+          description: Matches the frames of this view.
+          schema:
+            type: string
+        - name: reference
+          in: query
+          description: Matches the frames that name this template.
+          schema:
+            type: string
+        - name: defect_kind
+          in: query
+          description: Matches results with a defect of this class or kind, such as "above_limit rim/diameter". If an operator has named the defect's class, that class counts instead. This field, `decision` and `area` must all match the same defect.
+          schema:
+            type: string
+        - name: decision
+          in: query
+          description: 'What operators have decided about the defect: undecided, real, false_call or escape. Bulk decisions do not count.'
+          schema:
+            type: string
+        - name: area
+          in: query
+          description: The area that contains the defect's centre, as "left,top,right,bottom" in fractions of the image's size.
+          schema:
+            type: string
+        - name: reason
+          in: query
+          description: Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame of each part that shows the reason. The filter may have only the criteria of PartFilter.
+          schema:
+            type: string
       responses:
         "200":
           description: The file. Content-Disposition has its name.
@@ -10663,7 +10693,7 @@ components:
           type: string
         revision:
           type: string
-          description: The revision of the result that the operator saw. The result is skipped if it has changed since then. Required.
+          description: The revision of the result that the operator saw. JUDGED_GOOD skips a result that has changed since. Required.
           pattern: ^-?[0-9]+$
           example: "17"
         shown:
@@ -12708,6 +12738,10 @@ components:
             type: integer
             format: uint32
           description: The same counts as in `classes`, but with a separate key for each failed measurement, such as "above_limit rim/diameter".
+        to:
+          type: string
+          description: The frames were received before this time. It is absent if there are no frames.
+          format: date-time
       required:
         - frames
         - classes
@@ -14358,6 +14392,9 @@ components:
         logoutUrl:
           type: string
           description: The logout URL for a single sign-on user. Omitted if none is configured.
+        timeZone:
+          type: string
+          description: The plant's time zone, in which the console shows all times. It is an IANA name such as Asia/Shanghai, or an offset such as +08:00 if the node knows no name for its zone.
       description: The caller.
       required:
         - name
@@ -15213,7 +15250,7 @@ components:
         problem:
           allOf:
             - $ref: '#/components/schemas/Problem'
-          description: Why the part may not pass. The code is an interlock refusal, a problem with the station, HANDSHAKE or NOT_JUDGED. Absent if `ok` is true.
+          description: Why the part may not pass. The code is an interlock refusal, a problem with the station, HANDSHAKE or NOT_JUDGED. It is NO_CALLS if the last part came in a single call and has passed, but is more than ten minutes old. Absent if `ok` is true.
           nullable: true
         detail:
           type: string

@@ -40,6 +40,15 @@ func NewCalendar(zone string, shifts []string) (c Calendar, err error) {
 
 func (c Calendar) local(t time.Time) time.Time { return t.In(cmp.Or(c.zone, time.UTC)) }
 
+// ZoneName returns the IANA name of the plant's time zone. If the zone has no name, it returns the offset at t, such as
+// +08:00.
+func (c Calendar) ZoneName(t time.Time) string {
+	if c.zone == time.Local {
+		return c.local(t).Format("-07:00")
+	}
+	return c.local(t).Location().String()
+}
+
 // WallClock returns the plant's local date and time at t, labelled as UTC.
 func (c Calendar) WallClock(t time.Time) time.Time {
 	_, offset := c.local(t).Zone()

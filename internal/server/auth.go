@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/server/apierror"
@@ -52,6 +53,7 @@ type authenticator struct {
 	errs        *apierror.Reporter
 	audit       inspection.Auditor
 	log         *slog.Logger
+	calendar    func() stats.Calendar
 
 	proxy  ProxyConfig
 	groups func() []access.Group

@@ -87,6 +87,7 @@ func assemble(cfg Config, deps Deps, lis *listeners, features []api.Feature) *Se
 		log:         deps.Log,
 		proxy:       cfg.Proxy,
 		groups:      deps.SSOGroups,
+		calendar:    deps.Calendar,
 	}
 	authz := newAuthorizer(authn, errs, deps.Metrics)
 	limits := newLimiter(cfg, errs, deps.Metrics)

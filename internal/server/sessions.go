@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
@@ -73,7 +74,7 @@ const userCookie = "assay-user"
 
 func (a *authenticator) handleIdentity(w http.ResponseWriter, r *http.Request) {
 	who := access.Caller(r.Context())
-	identity := newIdentityResponse(who)
+	identity := a.newIdentityResponse(who)
 	if who.IsSSO() {
 		identity.SSO = true
 		identity.LogoutURL = a.proxy.LogoutURL
@@ -153,7 +154,7 @@ func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
 	// Clear the browser's cache. The previous user may not have logged out, so the cache may contain images that the
 	// new user is not allowed to see.
 	w.Header().Set("Clear-Site-Data", `"cache"`)
-	transport.WriteJSON(w, http.StatusOK, newIdentityResponse(who))
+	transport.WriteJSON(w, http.StatusOK, a.newIdentityResponse(who))
 }
 
 // setSessionCookie sets the session cookie. A negative maxAge deletes it.
@@ -176,8 +177,14 @@ type identityResponse struct {
 	Lines     []string    `json:"lines"`
 	SSO       bool        `json:"sso,omitempty"`
 	LogoutURL string      `json:"logoutUrl,omitempty"`
+	TimeZone  string      `json:"timeZone"`
 }
 
-func newIdentityResponse(who access.Principal) identityResponse {
-	return identityResponse{Name: who.Name, Role: who.Role, Lines: append([]string{}, who.Lines...)}
+func (a *authenticator) newIdentityResponse(who access.Principal) identityResponse {
+	return identityResponse{
+		Name:     who.Name,
+		Role:     who.Role,
+		Lines:    append([]string{}, who.Lines...),
+		TimeZone: a.calendar().ZoneName(time.Now()),
+	}
 }

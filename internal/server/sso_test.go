@@ -219,7 +219,7 @@ func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	send("", "GET /v1/me", "", 401, "", claims...)
 	send("bert", "GET /v1/me", "", 403, "none of the groups of sso:bert", claims...)
 	s.wantAudited(t, "access.deny", "sso:bert anonymous 10.0.0.7")
-	const anna = `{"name":"sso:anna","role":"reviewer","lines":["L3"],"sso":true}`
+	const anna = `{"name":"sso:anna","role":"reviewer","lines":["L3"],"sso":true,"timeZone":"UTC"}`
 	first := send("Anna", "GET /v1/me", "", 200, anna, claims...)
 	cookie, _, _ := strings.Cut(first.Get("Set-Cookie"), ";")
 	again := send("Anna; "+cookie, "GET /v1/me", "", 200, anna)

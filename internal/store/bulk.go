@@ -16,7 +16,8 @@ const BulkBatch = 8
 
 // DisposeBulk records one operator's disposition d on many results. The field d.Bulk identifies the whole operation;
 // d.ID and d.Revision are ignored. A result is skipped in these cases:
-//   - The result is unknown, or its revision differs from the target's.
+//   - The result is unknown.
+//   - The result's revision differs from the target's, and the disposition does not stop the part.
 //   - The disposition would weaken an earlier disposition that the part is bad.
 //   - The disposition is JudgedGood, and the frame never had an image.
 //   - The disposition is JudgedGood, and the frame was put on hold automatically or by someone else, or has a defect
@@ -56,7 +57,8 @@ func (s *Store) DisposeBulk(
 				return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
 			},
 		)
-		return r.Revision == target.Revision && !overrules && checkShowsItsPart(r, d) == nil, nil
+		isCurrent := r.Revision == target.Revision
+		return (isCurrent || d.Stops()) && !overrules && checkShowsItsPart(r, d) == nil, nil
 	})
 }
 

@@ -191,6 +191,20 @@ func testQueueDropsClearedRuns(t *testing.T, a, b *store.Store) {
 	wantListed(t, b, queue, 1, 2, 200)
 }
 
+func TestQueueBulkDecisionStopsAChangedResult(t *testing.T) {
+	onOneNode(t, func(t *testing.T, a, b *store.Store) {
+		record(t, a, storetest.Entry(1, inspection.Review))
+		seen := wantListed(t, a, inspection.Query{Open: true}, 1)[0]
+		decideFrame(t, b, 1, inspection.JudgedGood, "")
+		bad := inspection.Disposition{Bulk: "x", Kind: inspection.JudgedBad, Operator: "Li"}
+		targets := []inspection.BulkTarget{{ID: seen.ID, Revision: seen.Revision}}
+		if _, err := a.DisposeBulk(t.Context(), bad, targets, false); err != nil {
+			t.Fatal(err)
+		}
+		wantListed(t, b, inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}}, 1)
+	})
+}
+
 func TestQueueBulkDecisions(t *testing.T) { onOneNode(t, testQueueBulkDecisions) }
 
 func TestIntegrationQueueBulkDecisions(t *testing.T) { onTwoNodes(t, testQueueBulkDecisions) }

@@ -561,7 +561,7 @@ export interface paths {
         put?: never;
         /**
          * Record bulk decision
-         * @description Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It returns ALREADY_EXISTS if the id was used for a different decision. Results that are unknown or have changed are skipped. A bulk decision also never overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision. JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is inspected again and does not pass.
+         * @description Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It returns ALREADY_EXISTS if the id was used for a different decision. Unknown results are skipped, and JUDGED_GOOD also skips the results that have changed. A bulk decision never overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision. JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is inspected again and does not pass.
          */
         post: operations["recordBulkDecision"];
         delete?: never;
@@ -1491,7 +1491,7 @@ export interface paths {
         };
         /**
          * Export
-         * @description Streams a table or training data as a file. If the export fails midway, the connection is reset. The parts table supports only the filters of GET /v1/parts.
+         * @description Streams a table or training data as a file. If the export fails midway, the connection is reset.
          */
         get: operations["export"];
         put?: never;
@@ -4358,7 +4358,7 @@ export interface components {
         BulkTarget: {
             id: string;
             /**
-             * @description The revision of the result that the operator saw. The result is skipped if it has changed since then. Required.
+             * @description The revision of the result that the operator saw. JUDGED_GOOD skips a result that has changed since. Required.
              * @example 17
              */
             revision: string;
@@ -5487,6 +5487,11 @@ export interface components {
             kinds: {
                 [key: string]: number;
             };
+            /**
+             * Format: date-time
+             * @description The frames were received before this time. It is absent if there are no frames.
+             */
+            to?: string;
         };
         /** @description The delivery status of one consumer, which is a webhook, broker or folder that receives results. */
         Delivery: {
@@ -6377,6 +6382,8 @@ export interface components {
             sso?: boolean;
             /** @description The logout URL for a single sign-on user. Omitted if none is configured. */
             logoutUrl?: string;
+            /** @description The plant's time zone, in which the console shows all times. It is an IANA name such as Asia/Shanghai, or an offset such as +08:00 if the node knows no name for its zone. */
+            timeZone?: string;
         };
         /**
          * @description How image bytes are encoded.
@@ -6841,7 +6848,7 @@ export interface components {
         LastPart: {
             /** @description True if the part may pass. The interlock must allow it, the PLC must not have received NG for it, and the station must be ready. */
             ok: boolean;
-            /** @description Why the part may not pass. The code is an interlock refusal, a problem with the station, HANDSHAKE or NOT_JUDGED. Absent if `ok` is true. */
+            /** @description Why the part may not pass. The code is an interlock refusal, a problem with the station, HANDSHAKE or NOT_JUDGED. It is NO_CALLS if the last part came in a single call and has passed, but is more than ten minutes old. Absent if `ok` is true. */
             problem: components["schemas"]["Problem"] | null;
             /** @description The problem and its remedy, in English. */
             detail: string;
@@ -14979,6 +14986,18 @@ export interface operations {
                 flagged?: boolean;
                 /** @description Leaves out the known parts that are used to test a station (challenge parts). */
                 products?: boolean;
+                /** @description Matches the frames of this view. */
+                view?: string;
+                /** @description Matches the frames that name this template. */
+                reference?: string;
+                /** @description Matches results with a defect of this class or kind, such as "above_limit rim/diameter". If an operator has named the defect's class, that class counts instead. This field, `decision` and `area` must all match the same defect. */
+                defect_kind?: string;
+                /** @description What operators have decided about the defect: undecided, real, false_call or escape. Bulk decisions do not count. */
+                decision?: string;
+                /** @description The area that contains the defect's centre, as "left,top,right,bottom" in fractions of the image's size. */
+                area?: string;
+                /** @description Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame of each part that shows the reason. The filter may have only the criteria of PartFilter. */
+                reason?: string;
             };
             header?: never;
             path: {

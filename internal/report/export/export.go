@@ -5,13 +5,12 @@ package export
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"reflect"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/trace"
 )
 
@@ -26,6 +25,9 @@ type Records interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
+	ListLostParts(ctx context.Context, q trace.RunQuery, reason stats.Loss, named bool) (inspection.Page, error)
 }
 
 // Images opens the image of a result, even if another node stores the image.
@@ -58,11 +60,17 @@ func (e *Exporter) Export(
 ) (sum inspection.ExportSummary, err error) {
 	select {
 	case e.running <- struct{}{}:
-		defer func() { <-e.running }()
+		defer func(running <-chan struct{}) { <-running }(e.running)
 	default:
 		return sum, fmt.Errorf("%w: %d exports are running: try again when one has ended",
 			inspection.ErrOverloaded, maxRunning)
 	}
+	selected, err := newSelection(e.records, req.Selection)
+	if err != nil {
+		return sum, err
+	}
+	// This export reads all its records through the selection.
+	e = &Exporter{records: selected, images: e.images}
 	q := req.Query
 	out := bufio.NewWriterSize(w, bufferSize)
 	// Export the newest records first. An oldest-first export might never finish, because a running production line
@@ -73,7 +81,7 @@ func (e *Exporter) Export(
 	switch req.Table {
 	case "parts":
 		sum.Rows, err = writeTable(out, req.Format,
-			func(write func(partRow) error) error { return e.eachPart(ctx, q, write) })
+			func(write func(partRow) error) error { return selected.eachPart(ctx, q, write) })
 	case "results":
 		sum.Rows, err = writeTable(out, req.Format, func(write func(resultRow) error) error {
 			return e.eachResult(ctx, q, func(r inspection.Result) error {
@@ -86,7 +94,7 @@ func (e *Exporter) Export(
 		q.DefectClass = ""
 		sum.Rows, err = writeTable(out, req.Format, func(write func(defectRow) error) error {
 			return e.eachResult(ctx, q, func(r inspection.Result) error {
-				return eachDefect(r, req.Query.DefectClass, write)
+				return eachDefect(r, req.Query.DefectClass, selected, write)
 			})
 		})
 	case "values":
@@ -134,31 +142,4 @@ func eachListed(
 			return nil
 		}
 	}
-}
-
-func (e *Exporter) eachPart(ctx context.Context, q inspection.Query, write func(partRow) error) error {
-	parts, err := partQuery(q)
-	if err != nil {
-		return err
-	}
-	var writeErr error
-	err = e.records.EachRun(ctx, parts, func(run trace.Run, frames []inspection.Result) bool {
-		writeErr = write(newPartRow(run, frames))
-		return writeErr == nil
-	})
-	return cmp.Or(err, writeErr)
-}
-
-// partQuery converts a result query to a part query by copying the fields with the same names. It fails if any other
-// field is set, so that a filter is never silently ignored.
-func partQuery(q inspection.Query) (parts trace.RunQuery, _ error) {
-	for field, value := range reflect.ValueOf(q).Fields() {
-		if to := reflect.ValueOf(&parts).Elem().FieldByName(field.Name); to.IsValid() {
-			to.Set(value)
-		} else if !value.IsZero() {
-			return parts, fmt.Errorf("%w: parts have no filter %s: leave it out, or export results",
-				inspection.ErrInvalid, field.Name)
-		}
-	}
-	return parts, nil
 }

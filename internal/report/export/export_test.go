@@ -127,7 +127,16 @@ func TestExportValidatesBeforeWriting(t *testing.T) {
 		{Table: "lots", Format: "csv"},
 		{Table: "parts", Format: "coco"},
 		{Table: "labels", Format: "csv"},
-		{Table: "parts", Format: "csv", Query: inspection.Query{Camera: "c"}},
+		{Table: "parts", Format: "csv", Selection: inspection.ExportSelection{Decision: "good"}},
+		{Table: "parts", Format: "csv", Selection: inspection.ExportSelection{Area: "0,0,1"}},
+		{Table: "parts", Format: "csv", Selection: inspection.ExportSelection{Area: "0,0,1,1,1"}},
+		{Table: "parts", Format: "csv", Selection: inspection.ExportSelection{Area: "0,NaN,1,1"}},
+		{
+			Table:     "parts",
+			Format:    "csv",
+			Query:     inspection.Query{Camera: "c"},
+			Selection: inspection.ExportSelection{Reason: "late"},
+		},
 	} {
 		var out bytes.Buffer
 		if _, err := e.Export(t.Context(), req, &out); !errors.Is(err, inspection.ErrInvalid) || out.Len() > 0 {

@@ -280,10 +280,13 @@ type defectRow struct {
 	Object *int `column:"object"`
 }
 
-// eachDefect writes a result's defects of the given class, or all defects if class is empty.
-func eachDefect(r inspection.Result, class string, write func(defectRow) error) error {
+// eachDefect writes a result's defects that match the selection and have the given class. An empty class means all.
+func eachDefect(r inspection.Result, class string, selected selection, write func(defectRow) error) error {
 	for _, d := range truth.Of(r).Defects {
 		if named, _ := d.Named(); class != "" && d.Class != class && named != class {
+			continue
+		}
+		if !selected.hasDefect(d, r.Image) {
 			continue
 		}
 		row := defectRow{

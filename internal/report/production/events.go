@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -94,6 +95,9 @@ func (s handlers) GetDefectChange(
 func countDefects(results []inspection.Result) *assayv1.DefectSample {
 	m := &assayv1.DefectSample{Frames: uint32(len(results)), Classes: map[string]uint32{}, Kinds: map[string]uint32{}}
 	for _, r := range results {
+		if end := r.Received.Add(time.Microsecond); end.After(m.GetTo().AsTime()) {
+			m.To = proto.FromTime(end)
+		}
 		j := r.Primary()
 		kinds := map[string]bool{}
 		called := map[string]bool{}

@@ -79,6 +79,14 @@ func (s *ExportService) export(
 				Table:  r.GetTable(),
 				Format: r.GetFormat(),
 				Query:  q,
+				Selection: inspection.ExportSelection{
+					View:       r.GetView(),
+					Reference:  r.GetReference(),
+					DefectKind: r.GetDefectKind(),
+					Decision:   r.GetDecision(),
+					Area:       r.GetArea(),
+					Reason:     r.GetReason(),
+				},
 			},
 			w,
 		)

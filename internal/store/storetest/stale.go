@@ -56,6 +56,36 @@ func staleDispositions(t *testing.T, s Store) {
 	}
 }
 
+// staleStops checks that a disposition that stops a part is recorded although a colleague has decided meanwhile, unless
+// it would relax the colleague's disposition.
+func staleStops(t *testing.T, s Store) {
+	for i, c := range []struct {
+		theirs, mine inspection.DispositionKind
+		want         error
+	}{
+		{inspection.JudgedGood, inspection.JudgedBad, nil},
+		{inspection.JudgedGood, inspection.RealDefect, nil},
+		{inspection.JudgedGood, inspection.Escape, nil},
+		{inspection.JudgedGood, inspection.Inconclusive, nil},
+		{inspection.JudgedBad, inspection.Inconclusive, inspection.ErrStale},
+	} {
+		key := Key(uint64(i + 101))
+		commit(t, s, Entry(key.Seq, inspection.Fail))
+		mine := inspection.Disposition{ID: "mine", Kind: c.mine, Operator: "Li", Revision: get(t, s, key).Revision}
+		if c.mine == inspection.RealDefect {
+			mine.DefectID = 1
+		}
+		theirs := inspection.Disposition{ID: "theirs", Kind: c.theirs, Operator: "Wang"}
+		if _, err := s.Dispose(t.Context(), key.ID(), theirs); err != nil {
+			t.Fatal(err)
+		}
+		_, err := s.Dispose(t.Context(), key.ID(), mine)
+		if got := get(t, s, key).Effective.Verdict; !errors.Is(err, c.want) || got == inspection.Pass {
+			t.Errorf("%s after %s: got %s, %v; want a stopped part and %v", c.mine, c.theirs, got, err, c.want)
+		}
+	}
+}
+
 // dispositionsWithoutRevision checks when a disposition may omit the revision of the result. In each case, only the
 // last disposition omits it.
 //

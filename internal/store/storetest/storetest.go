@@ -70,6 +70,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"disposition":                        disposition,
 		"dispositions of one call":           dispositionsOfOneCall,
 		"stale dispositions":                 staleDispositions,
+		"stale stops":                        staleStops,
 		"stale dispositions of parts":        stalePartDispositions,
 		"dispositions without revision":      dispositionsWithoutRevision,
 		"dispositions before an image":       unseenImages,

@@ -28,8 +28,23 @@ type ExportRequest struct {
 	// The file format: csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS
 	// format. The "labels" table uses coco or yolo, and is exported as a ZIP archive.
 	Format string `protobuf:"bytes,2,opt,name=format,proto3" json:"format,omitempty"`
-	// When exporting parts, only the fields that also exist in PartFilter apply.
-	Filter        *ResultFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// The table "parts" applies the filter to the parts themselves if PartFilter has all of the given criteria, apart
+	// from `products`. Otherwise it contains the parts that have a matching result.
+	Filter *ResultFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Matches the frames of this view.
+	View string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
+	// Matches the frames that name this template.
+	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	// Matches results with a defect of this class or kind, such as "above_limit rim/diameter". If an operator has named
+	// the defect's class, that class counts instead. This field, `decision` and `area` must all match the same defect.
+	DefectKind string `protobuf:"bytes,6,opt,name=defect_kind,json=defectKind,proto3" json:"defect_kind,omitempty"`
+	// What operators have decided about the defect: undecided, real, false_call or escape. Bulk decisions do not count.
+	Decision string `protobuf:"bytes,7,opt,name=decision,proto3" json:"decision,omitempty"`
+	// The area that contains the defect's centre, as "left,top,right,bottom" in fractions of the image's size.
+	Area string `protobuf:"bytes,8,opt,name=area,proto3" json:"area,omitempty"`
+	// Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame
+	// of each part that shows the reason. The filter may have only the criteria of PartFilter.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -83,6 +98,48 @@ func (x *ExportRequest) GetFilter() *ResultFilter {
 		return x.Filter
 	}
 	return nil
+}
+
+func (x *ExportRequest) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *ExportRequest) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *ExportRequest) GetDefectKind() string {
+	if x != nil {
+		return x.DefectKind
+	}
+	return ""
+}
+
+func (x *ExportRequest) GetDecision() string {
+	if x != nil {
+		return x.Decision
+	}
+	return ""
+}
+
+func (x *ExportRequest) GetArea() string {
+	if x != nil {
+		return x.Area
+	}
+	return ""
+}
+
+func (x *ExportRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type ExportResponse struct {
@@ -246,11 +303,18 @@ var File_assay_v1_export_proto protoreflect.FileDescriptor
 
 const file_assay_v1_export_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\"m\n" +
+	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\"\x88\x02\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12\x16\n" +
 	"\x06format\x18\x02 \x01(\tR\x06format\x12.\n" +
-	"\x06filter\x18\x03 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\"h\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x12\n" +
+	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
+	"\treference\x18\x05 \x01(\tR\treference\x12\x1f\n" +
+	"\vdefect_kind\x18\x06 \x01(\tR\n" +
+	"defectKind\x12\x1a\n" +
+	"\bdecision\x18\a \x01(\tR\bdecision\x12\x12\n" +
+	"\x04area\x18\b \x01(\tR\x04area\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"h\n" +
 	"\x0eExportResponse\x12\x16\n" +
 	"\x05chunk\x18\x01 \x01(\fH\x00R\x05chunk\x123\n" +
 	"\asummary\x18\x02 \x01(\v2\x17.assay.v1.ExportSummaryH\x00R\asummaryB\t\n" +

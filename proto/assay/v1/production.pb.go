@@ -81,6 +81,7 @@ type LastPart struct {
 	// must be ready.
 	Ok bool `protobuf:"varint,1,opt,name=ok,proto3" json:"ok,omitempty"`
 	// Why the part may not pass. The code is an interlock refusal, a problem with the station, HANDSHAKE or NOT_JUDGED.
+	// It is NO_CALLS if the last part came in a single call and has passed, but is more than ten minutes old.
 	// Absent if `ok` is true.
 	Problem *Problem `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
 	// The problem and its remedy, in English.
@@ -676,7 +677,9 @@ type DefectSample struct {
 	NotInspected uint32 `protobuf:"varint,3,opt,name=not_inspected,json=notInspected,proto3" json:"not_inspected,omitempty"`
 	// The same counts as in `classes`, but with a separate key for each failed measurement, such as "above_limit
 	// rim/diameter".
-	Kinds         map[string]uint32 `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Kinds map[string]uint32 `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The frames were received before this time. It is absent if there are no frames.
+	To            *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=to,proto3,oneof" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -735,6 +738,13 @@ func (x *DefectSample) GetNotInspected() uint32 {
 func (x *DefectSample) GetKinds() map[string]uint32 {
 	if x != nil {
 		return x.Kinds
+	}
+	return nil
+}
+
+func (x *DefectSample) GetTo() *timestamppb.Timestamp {
+	if x != nil {
+		return x.To
 	}
 	return nil
 }
@@ -985,19 +995,21 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"l\n" +
 	"\fDefectChange\x12.\n" +
 	"\x06before\x18\x01 \x01(\v2\x16.assay.v1.DefectSampleR\x06before\x12,\n" +
-	"\x05after\x18\x02 \x01(\v2\x16.assay.v1.DefectSampleR\x05after\"\xb9\x02\n" +
+	"\x05after\x18\x02 \x01(\v2\x16.assay.v1.DefectSampleR\x05after\"\xf1\x02\n" +
 	"\fDefectSample\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\rR\x06frames\x12=\n" +
 	"\aclasses\x18\x02 \x03(\v2#.assay.v1.DefectSample.ClassesEntryR\aclasses\x12#\n" +
 	"\rnot_inspected\x18\x03 \x01(\rR\fnotInspected\x127\n" +
-	"\x05kinds\x18\x04 \x03(\v2!.assay.v1.DefectSample.KindsEntryR\x05kinds\x1a:\n" +
+	"\x05kinds\x18\x04 \x03(\v2!.assay.v1.DefectSample.KindsEntryR\x05kinds\x12/\n" +
+	"\x02to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x02to\x88\x01\x01\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"KindsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"5\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01B\x05\n" +
+	"\x03_to\"5\n" +
 	"\rGetLotRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x10\n" +
 	"\x03lot\x18\x02 \x01(\tR\x03lot\"l\n" +
@@ -1070,27 +1082,28 @@ var file_assay_v1_production_proto_depIdxs = []int32{
 	9,  // 12: assay.v1.DefectChange.after:type_name -> assay.v1.DefectSample
 	13, // 13: assay.v1.DefectSample.classes:type_name -> assay.v1.DefectSample.ClassesEntry
 	14, // 14: assay.v1.DefectSample.kinds:type_name -> assay.v1.DefectSample.KindsEntry
-	12, // 15: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
-	18, // 16: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
-	19, // 17: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
-	20, // 18: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
-	17, // 19: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
-	17, // 20: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
-	0,  // 21: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
-	2,  // 22: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
-	5,  // 23: assay.v1.ProductionService.ListLostParts:input_type -> assay.v1.ListLostPartsRequest
-	7,  // 24: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
-	10, // 25: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
-	1,  // 26: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
-	3,  // 27: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
-	6,  // 28: assay.v1.ProductionService.ListLostParts:output_type -> assay.v1.ListLostPartsResponse
-	8,  // 29: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
-	11, // 30: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
-	26, // [26:31] is the sub-list for method output_type
-	21, // [21:26] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	17, // 15: assay.v1.DefectSample.to:type_name -> google.protobuf.Timestamp
+	12, // 16: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
+	18, // 17: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
+	19, // 18: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
+	20, // 19: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
+	17, // 20: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
+	17, // 21: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
+	0,  // 22: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
+	2,  // 23: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
+	5,  // 24: assay.v1.ProductionService.ListLostParts:input_type -> assay.v1.ListLostPartsRequest
+	7,  // 25: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
+	10, // 26: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
+	1,  // 27: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
+	3,  // 28: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
+	6,  // 29: assay.v1.ProductionService.ListLostParts:output_type -> assay.v1.ListLostPartsResponse
+	8,  // 30: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
+	11, // 31: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
+	27, // [27:32] is the sub-list for method output_type
+	22, // [22:27] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_production_proto_init() }
@@ -1103,6 +1116,7 @@ func file_assay_v1_production_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_production_proto_msgTypes[1].OneofWrappers = []any{}
+	file_assay_v1_production_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -395,7 +395,7 @@ func (x *BulkDecisionRequest) GetResults() []*BulkTarget {
 type BulkTarget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The revision of the result that the operator saw. The result is skipped if it has changed since then. Required.
+	// The revision of the result that the operator saw. JUDGED_GOOD skips a result that has changed since. Required.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Whether the operator was shown all of the result's reported defects. If not, JUDGED_GOOD requires an engineer and a
 	// comment. The node cannot verify this field, so it only guards against mistakes.

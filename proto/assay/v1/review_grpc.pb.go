@@ -39,8 +39,8 @@ type ReviewServiceClient interface {
 	RemoveClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*RemoveClaimResponse, error)
 	// Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It
 	// returns ALREADY_EXISTS if the id was used for a different decision.
-	// Results that are unknown or have changed are skipped. A bulk decision also never overrules an earlier REAL, ESCAPE
-	// or JUDGED_BAD with a milder decision.
+	// Unknown results are skipped, and JUDGED_GOOD also skips the results that have changed. A bulk decision never
+	// overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision.
 	// JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It
 	// lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is
 	// inspected again and does not pass.
@@ -111,8 +111,8 @@ type ReviewServiceServer interface {
 	RemoveClaim(context.Context, *ClaimRequest) (*RemoveClaimResponse, error)
 	// Records the same operator decision on up to 1000 results. The call is not atomic, so repeat it after an error. It
 	// returns ALREADY_EXISTS if the id was used for a different decision.
-	// Results that are unknown or have changed are skipped. A bulk decision also never overrules an earlier REAL, ESCAPE
-	// or JUDGED_BAD with a milder decision.
+	// Unknown results are skipped, and JUDGED_GOOD also skips the results that have changed. A bulk decision never
+	// overrules an earlier REAL, ESCAPE or JUDGED_BAD with a milder decision.
 	// JUDGED_GOOD has further limits. It skips frames that never had an image, and faults at PLC-controlled stations. It
 	// lifts another person's hold only if an engineer gives a comment. It is withdrawn automatically if the frame is
 	// inspected again and does not pass.
