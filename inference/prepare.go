@@ -73,6 +73,16 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
+	return e.prepareSources(ctx, r, sources, ref)
+}
+
+// prepareSources prepares a recipe with the given models, which `ref` identifies together.
+func (e *Engine) prepareSources(
+	ctx context.Context,
+	r *inspection.Recipe,
+	sources []*models.Model,
+	ref inspection.ModelRef,
+) (inspection.ModelRef, error) {
 	if err := cmp.Or(checkTools(r, sources, e.toolRuntime()), checkBelt(r, sources)); err != nil {
 		return inspection.ModelRef{}, err
 	}
@@ -305,7 +315,6 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 	l := &loadedModel{
 		ref:      m.Ref,
 		source:   m,
-		variants: m.Manifest.VariantNames(),
 		refs:     1,
 		aliasing: new(aliasingMonitor),
 		madeFor:  m.Manifest.MadeFor,
@@ -317,8 +326,12 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 		refusals:       map[*device]error{},
 		otherCPUGraphs: map[string]*replica{},
 	}
-	if !m.Manifest.CanProveVariants() {
-		l.variants, l.unproven = l.variants[:1], l.variants[1:]
+	for _, name := range m.Manifest.VariantNames() {
+		if name == models.DefaultVariant || m.Manifest.CanProveVariant(name) {
+			l.variants = append(l.variants, name)
+		} else {
+			l.unproven = append(l.unproven, name)
+		}
 	}
 	l.placement.Store(&placement{})
 	var err error

@@ -1,0 +1,91 @@
+package inference
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// PrepareVariant is like PrepareOn, but one model of the recipe runs only the named graph, on the CPU. It serves to test
+// a graph that this node might not choose, so nothing is profiled, and no other graph takes over after a failure.
+//
+// The returned reference differs from that of PrepareOn, and production frames never reach the graph. Pass it to
+// Inspect and to Release. The error wraps inspection.ErrUnavailable if this node cannot run the graph, and ErrGolden if
+// the graph fails its golden set here.
+func (e *Engine) PrepareVariant(
+	ctx context.Context,
+	r *inspection.Recipe,
+	versions string,
+	model inspection.ModelRef,
+	variant string,
+) (none inspection.ModelRef, _ error) {
+	sources, _, err := e.findModels(r, versions)
+	if err != nil {
+		return none, err
+	}
+	var refs []inspection.ModelRef
+	for i, m := range sources {
+		if m.Ref.Name == model.Name && m.Ref.Version == model.Version {
+			alias := *m
+			alias.Ref.Version += ":" + variant
+			alias.Ref.Digest += ":" + variant
+			l, err := e.loadVariant(ctx, &alias, variant)
+			if err != nil {
+				return none, err
+			}
+			defer e.releaseModel(l)
+			sources[i] = &alias
+		}
+		refs = append(refs, sources[i].Ref)
+	}
+	return e.prepareSources(ctx, r, sources, inspection.JoinModels(refs...))
+}
+
+// loadVariant is like load, for one graph on the CPU. The model is not resident, so no accelerator will take it.
+func (e *Engine) loadVariant(ctx context.Context, m *models.Model, variant string) (*loadedModel, error) {
+	e.loadMu.Lock()
+	defer e.loadMu.Unlock()
+	e.mu.Lock()
+	l, closed := e.loaded[m.Ref.Digest], e.closed
+	if l != nil {
+		l.refs++
+	}
+	e.mu.Unlock()
+	if l != nil {
+		return l, nil
+	}
+	if closed {
+		return nil, fmt.Errorf("engine: %w", inspection.ErrClosed)
+	}
+	l, err := newLoadedModel(m)
+	if err != nil {
+		return nil, err
+	}
+	if l.cpu, err = e.openVerified(ctx, l, e.cpu, variant, false, false); err != nil {
+		return nil, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.loaded[m.Ref.Digest] = l
+	return l, nil
+}
+
+// Image returns the entry of a golden set for the image that r was recorded on, and adds that entry's files to `files`.
+// They are named after in.Name.
+func (r GoldenRecord) Image(in GoldenInput, files map[string][]byte) models.GoldenImage {
+	add := func(suffix string, data []byte) string {
+		name := GoldenFile(in.Name+suffix, data)
+		files[name] = data
+		return name
+	}
+	p := models.GoldenImage{Image: add("", in.Image), Expect: r.Expect}
+	if in.Reference != nil {
+		p.Reference = add("-reference", in.Reference)
+	}
+	if r.Heatmap != nil {
+		p.Heatmap = models.GoldenHeatmap{File: add("-heatmap", r.Heatmap), Low: r.Low, High: r.High}
+	}
+	return p
+}
