@@ -247,7 +247,8 @@ type ImageFacts struct {
 	// Misshapen is true if the located part has a wrong length, area or outline, even if the judgement reports another
 	// cause, such as a dark image.
 	Misshapen bool `json:"misshapen,omitempty"`
-	// PartIsCut is BeltWindow.Cut if the image is the window of a belt.
+	// IsWindow is true if the image is the window of a belt. PartIsCut is then BeltWindow.Cut.
+	IsWindow  bool `json:"is_window,omitempty"`
 	PartIsCut bool `json:"part_is_cut,omitempty"`
 }
 

@@ -94,7 +94,16 @@ func (j *Judgement) IsAuxiliary(d Defect) bool {
 	isWrongNumber := d.ValueName() == ValueObjects ||
 		(d.Count != nil || d.isForeign()) && d.Object == 0 && j.ChecksObjects()
 	return IsCodeFault(d.Class) || d.isByObjectRule() || isWrongNumber ||
-		j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
+		j.checksWithModel() && slices.ContainsFunc(j.Regions, withoutModel)
+}
+
+// checksWithModel reports whether one of the recipe's checks uses a model. The detector of a belt is no check.
+func (j *Judgement) checksWithModel() bool {
+	hasModel := func(g RegionResult) bool { return g.Model.Name != "" || g.Tool == "" }
+	if j.Facts != nil && j.Facts.IsWindow {
+		return slices.ContainsFunc(j.Regions, hasModel)
+	}
+	return j.Model.Name != ""
 }
 
 // ChecksObjects reports whether one of the judged regions stands for each object that a finder has found.

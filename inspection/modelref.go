@@ -56,3 +56,12 @@ func (m ModelRef) Label() string {
 	}
 	return strings.Join(labels, ", ")
 }
+
+// First returns the first of the Members, or the zero ModelRef. For a recipe without tools, that is the model which checks
+// the image, because the detector of a belt comes last.
+func (m ModelRef) First() (first ModelRef) {
+	if members := m.Members(); len(members) > 0 {
+		first = members[0]
+	}
+	return first
+}

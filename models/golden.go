@@ -92,6 +92,9 @@ func (m Manifest) Files() []string {
 			names = append(names, im.File)
 		}
 	}
+	if clip := m.Training.BeltClip; clip != "" && !slices.Contains(names, clip) {
+		names = append(names, clip)
+	}
 	return names
 }
 

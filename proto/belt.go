@@ -74,3 +74,11 @@ func toBeltWindow(m *assayv1.BeltWindow) *inspection.BeltWindow {
 		VideoTime: ToDuration(m.GetVideoTime()),
 	}
 }
+
+// trueOrAbsent keeps a flag that only belts have out of every other result.
+func trueOrAbsent(flag bool) *bool {
+	if !flag {
+		return nil
+	}
+	return &flag
+}

@@ -204,7 +204,8 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
-		PartIsCut: f.PartIsCut,
+		PartIsCut: trueOrAbsent(f.PartIsCut),
+		IsWindow:  trueOrAbsent(f.IsWindow),
 		Pose:      fromOptional(f.Pose, FromPose),
 
 		SharpnessScale: FromInt(f.SharpnessScale),
@@ -229,6 +230,7 @@ func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 		Repeated:  f.Repeated,
 		Misshapen: f.Misshapen,
 		PartIsCut: f.GetPartIsCut(),
+		IsWindow:  f.GetIsWindow(),
 		Pose:      toOptional(f.Pose, toPose),
 
 		SharpnessScale: int(f.SharpnessScale),

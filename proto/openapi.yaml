@@ -14518,6 +14518,9 @@ components:
         partIsCut:
           type: boolean
           description: True if the image is the window of a belt, and a border hides some of its part.
+        isWindow:
+          type: boolean
+          description: True if the image is the window of a belt.
       description: Measurements of the decoded image.
       required:
         - width
@@ -14532,7 +14535,6 @@ components:
         - pose
         - misshapen
         - sharpnessScale
-        - partIsCut
     ImageUse:
       description: |-
         What an image is used for. The gate checks every bad image, whatever its use.

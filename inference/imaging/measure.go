@@ -63,7 +63,8 @@ func (w *Worker) measureAt(im inspection.Image, p *Image, scale int, withProfile
 			facts.Profile = w.greyProfile(p)
 		}
 		window, _ := windowOf(im) // Decoding has refused a damaged description.
-		facts.PartIsCut = window != nil && window.Cut
+		facts.IsWindow = window != nil
+		facts.PartIsCut = facts.IsWindow && window.Cut
 		return facts, err
 	}
 	if scale == 0 || p.isInput || len(p.buf) == 0 {

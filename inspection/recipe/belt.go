@@ -97,6 +97,10 @@ func (d *recipeParser) belt() {
 		d.fail(d.root.at("views"), "views", "make a product for each camera, or remove belt",
 			"a belt has one camera, because nothing tells which windows of several cameras show the same part")
 	}
+	if d.root.flag("eject_only") {
+		d.fail(d.root.at("eject_only"), "eject_only", "remove it, so that a person sees the parts that fail",
+			"a belt drives no ejector, because a video does not tell when a part reaches one")
+	}
 	if len(d.errs) == 0 {
 		d.beltGeometry(o, b)
 	}

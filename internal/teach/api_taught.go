@@ -54,7 +54,7 @@ func (s handlers) FindTaughtImage(
 	if err != nil || !ok {
 		return &assayv1.TaughtImageResponse{}, err
 	}
-	first, _, err := s.taught.Nearest(j.Model, nil)
+	first, _, err := s.taught.Nearest(j.Model.First(), nil)
 	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment && !j.Misshapen() {
 		return &assayv1.TaughtImageResponse{}, nil
 	}
@@ -75,7 +75,7 @@ func (s handlers) FindTaughtImage(
 	err = s.Viewer.WithCrop(ctx, source, seen.crop, func(crop []byte) error {
 		part, err := seen.upright(crop)
 		if err == nil {
-			key, pose, err = s.taught.Nearest(j.Model, part)
+			key, pose, err = s.taught.Nearest(j.Model.First(), part)
 		}
 		return err
 	})
@@ -170,7 +170,7 @@ func (s handlers) taughtSource(r *http.Request) (api.ImageSource, error) {
 	if !ok {
 		return api.ImageSource{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
 	}
-	t, err := s.taught.Image(j.Model, r.PathValue("key"))
+	t, err := s.taught.Image(j.Model.First(), r.PathValue("key"))
 	return api.TemplateSource(t), err
 }
 
@@ -185,7 +185,7 @@ func (s handlers) exampleSource(res inspection.Result, class string) (api.ImageS
 			continue
 		}
 		// A class may be known only to the later model with which a containment has judged the frame.
-		t, err := s.taught.Example(cmp.Or(j.Regions[at].Model, j.Model), number)
+		t, err := s.taught.Example(cmp.Or(j.Regions[at].Model, j.Model.First()), number)
 		if !errors.Is(err, inspection.ErrNotFound) {
 			return api.TemplateSource(t), err
 		}

@@ -6462,7 +6462,9 @@ export interface components {
              */
             sharpnessScale: number;
             /** @description True if the image is the window of a belt, and a border hides some of its part. */
-            partIsCut: boolean;
+            partIsCut?: boolean;
+            /** @description True if the image is the window of a belt. */
+            isWindow?: boolean;
         };
         /**
          * @description What an image is used for. The gate checks every bad image, whatever its use.

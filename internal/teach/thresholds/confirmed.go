@@ -48,5 +48,5 @@ func modelName(j inspection.Judgement, tool string) string {
 			return g.Model.Name
 		}
 	}
-	return j.Model.Name
+	return j.Model.First().Name
 }

@@ -332,7 +332,11 @@ func toJPEG(cfg Config, im inspection.Image) ([]byte, error) {
 		return nil, err
 	}
 	size := image.Pt(pixels.Width(), pixels.Height())
-	return w.EncodeJPEG(pixels, image.Rectangle{Max: size}, size)
+	file, err := w.EncodeJPEG(pixels, image.Rectangle{Max: size}, size)
+	if window, _ := inspection.WindowOf(im.Data.Bytes()); window != nil && err == nil {
+		return inspection.MarkWindow(file, *window) // The template must hide the neighbours as every frame does.
+	}
+	return file, err
 }
 
 // turnsFor returns how many rotated copies to make of each image. It is the largest divisor of `turns` that gives at

@@ -1760,7 +1760,9 @@ type ImageStats struct {
 	// the record does not say.
 	SharpnessScale int32 `protobuf:"varint,12,opt,name=sharpness_scale,json=sharpnessScale,proto3" json:"sharpness_scale,omitempty"`
 	// True if the image is the window of a belt, and a border hides some of its part.
-	PartIsCut     bool `protobuf:"varint,13,opt,name=part_is_cut,json=partIsCut,proto3" json:"part_is_cut,omitempty"`
+	PartIsCut *bool `protobuf:"varint,13,opt,name=part_is_cut,json=partIsCut,proto3,oneof" json:"part_is_cut,omitempty"`
+	// True if the image is the window of a belt.
+	IsWindow      *bool `protobuf:"varint,14,opt,name=is_window,json=isWindow,proto3,oneof" json:"is_window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1880,8 +1882,15 @@ func (x *ImageStats) GetSharpnessScale() int32 {
 }
 
 func (x *ImageStats) GetPartIsCut() bool {
-	if x != nil {
-		return x.PartIsCut
+	if x != nil && x.PartIsCut != nil {
+		return *x.PartIsCut
+	}
+	return false
+}
+
+func (x *ImageStats) GetIsWindow() bool {
+	if x != nil && x.IsWindow != nil {
+		return *x.IsWindow
 	}
 	return false
 }
@@ -3021,7 +3030,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03png\x18\x01 \x01(\fR\x03png\x12!\n" +
 	"\x04area\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04area\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x04 \x01(\x01R\x04high\"\xfb\x02\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\xc0\x03\n" +
 	"\n" +
 	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -3036,8 +3045,12 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04pose\x18\n" +
 	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\x12\x1c\n" +
 	"\tmisshapen\x18\v \x01(\bR\tmisshapen\x12'\n" +
-	"\x0fsharpness_scale\x18\f \x01(\x05R\x0esharpnessScale\x12\x1e\n" +
-	"\vpart_is_cut\x18\r \x01(\bR\tpartIsCut\"\xcc\x03\n" +
+	"\x0fsharpness_scale\x18\f \x01(\x05R\x0esharpnessScale\x12#\n" +
+	"\vpart_is_cut\x18\r \x01(\bH\x00R\tpartIsCut\x88\x01\x01\x12 \n" +
+	"\tis_window\x18\x0e \x01(\bH\x01R\bisWindow\x88\x01\x01B\x0e\n" +
+	"\f_part_is_cutB\f\n" +
+	"\n" +
+	"_is_window\"\xcc\x03\n" +
 	"\aTimings\x123\n" +
 	"\areceive\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\areceive\x12/\n" +
 	"\x05queue\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05queue\x121\n" +
@@ -3291,6 +3304,7 @@ func file_assay_v1_types_proto_init() {
 	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[7].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[11].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[16].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
