@@ -194,8 +194,8 @@ test.describe('without saving', () => {
     expect(hasImagesAndLabels).toBe(true)
 
     await review.chooseInMenu('Export')
-    await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
-    await review.dialog.getByLabel('Until (local time)').fill('2026-01-01T08:00')
+    await review.dialog.getByLabel(/^From/).fill('2026-01-01T08:00')
+    await review.dialog.getByLabel(/^Until/).fill('2026-01-01T08:00')
     await review.button('Download').click()
     await expect(review.dialog.getByRole('alert')).toContainText('is not before')
   })

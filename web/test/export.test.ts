@@ -1,10 +1,23 @@
 import { expect, test } from 'vitest'
-import { ignoredFilters } from '../src/export/filters.ts'
+import { parseRoute } from '../src/app/route.ts'
+import { exportQuery, shownRecords } from '../src/export/shown.ts'
 
-test('an export names the filters that it does not apply', () => {
-  expect(ignoredFilters({ lot: 'A', class: 'short' }, 'defects')).toEqual([])
-  expect(ignoredFilters({ lot: 'A', class: 'short' }, 'parts')).toEqual(['class'])
-  expect(
-    ignoredFilters({ verdict: 'FAIL', decision: 'escape', class: 'short' }, 'results'),
-  ).toEqual(['verdict', 'decision', 'class'])
-})
+test.each([
+  ['#held?lot=A', { lot: 'A', held: 'true' }],
+  ['#queue?verdict=FAIL', { verdict: 'FAIL', open: 'true' }],
+  ['#results?class=short&view=top', { defect_class: 'short', view: 'top' }],
+  ['#results?challengeParts=none&decision=any', { products: 'true', decided: 'true' }],
+  [
+    '#results?class=short&decision=escape',
+    { decided: 'true', decision: 'escape', defect_kind: 'short' },
+  ],
+  [
+    '#results?class=above_limit rim/diameter',
+    { defect_class: 'above_limit', defect_kind: 'above_limit rim/diameter' },
+  ],
+  ['#products/lid/checks', { recipe: 'lid' }],
+  ['#stations/L1/top', { line: 'L1', station: 'top' }],
+  ['#system/audit?from=2026-01-01T08:00', {}],
+])('an export of %s has the criteria of that view', (link, want) =>
+  expect(Object.fromEntries(exportQuery(shownRecords(parseRoute(link))))).toEqual(want),
+)

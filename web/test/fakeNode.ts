@@ -91,7 +91,9 @@ export function createFakeNode(results: Result[]) {
         (d) => !before.dispositions.some((known) => known.id === d.id),
       )
       if (added.length === 0) return before
-      if (revision && revision !== before.revision) throw new RefusedError('stale', staleStatus)
+      const isStale = revision && revision !== before.revision
+      const stops = added.every(({ kind }) => kind === 'real' || kind === 'judged_bad')
+      if (isStale && !stops) throw new RefusedError('stale', staleStatus)
 
       const after: Result = {
         ...before,

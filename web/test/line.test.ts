@@ -2,11 +2,9 @@ import { expect, test } from 'vitest'
 import { firstLine } from '../src/line/api.ts'
 import {
   failsTooOften,
-  formatDateAndClock,
   formatPercent,
   hasOwnPlace,
   imageTitle,
-  inZoneOf,
   isDimension,
   partsPerMinute,
   placeEvents,
@@ -47,9 +45,6 @@ test('the rate falls while a station stands still', () => {
   ]).toEqual([60, 0.2, 0])
 })
 
-test("times stay in the plant's zone", () =>
-  expect(formatDateAndClock('2026-12-25T00:15:00+05:45')).toBe('2026-12-25 00:15'))
-
 test('only a sample with too many failures is marked', () => {
   const limits = { lower: 0.02, upper: 0.1, exact: false, beyond: true }
   expect([0, 0.2].map((failedShare) => failsTooOften({ limits, failedShare }))).toEqual([
@@ -74,7 +69,6 @@ test('an event stands at its time, or before the next sample', () => {
     [0.5, 1],
     [1, 1],
   ])
-  expect(inZoneOf('2026-12-30T22:00:00+08:00', at('17:30'))).toBe('2026-12-31 01:30')
 })
 
 test('the defect map leaves out the faults of a whole box', () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { href, parseRoute, toApiFilter } from '../src/app/route.ts'
+import { setPlantZone } from '../src/i18n/time.ts'
 import { toReviewItem } from '../src/state/item.ts'
 import { matchesLocalFilter, queryOf, scopeOf } from '../src/state/lists.ts'
 import { result } from './fixtures.ts'
@@ -17,8 +18,8 @@ test('any serial survives a link, and an unescaped plus stays one', () => {
   )
 })
 
-test('a day is local, also where the clocks change', () => {
-  process.env.TZ = 'Europe/Berlin'
+test("a day is the plant's, also where the clocks change", () => {
+  setPlantZone('Europe/Berlin')
   expect([...toApiFilter({ day: '2026-03-29' }).values()]).toEqual([
     '2026-03-28T23:00:00.000Z',
     '2026-03-29T22:00:00.000Z',

@@ -74,10 +74,11 @@ function otherPersonsDisposition(): Disposition {
 function decideAndTrace(store: ReviewStore, kind: DispositionKind) {
   const comment = `decision ${nextID++}`
   store.dispatch({ type: 'noteChanged', note: comment })
-  const { current, defectIndex, decidedCount } = store.getSnapshot()
+  const { current, defectIndex } = store.getSnapshot()
+  const { history } = store.getState()
   decide(store, kind)
   store.dispatch({ type: 'overruleAnswered', confirmed: true })
-  if (store.getSnapshot().decidedCount === decidedCount) return undefined
+  if (store.getState().history === history) return undefined
 
   const isOnDefect = kind === 'real' || kind === 'false_call'
   const defectId = isOnDefect ? current!.defects[defectIndex].refs[0].defectId : 0
@@ -138,10 +139,10 @@ test('a stale response never overwrites a newer state', async () => {
   await fc.assert(property, options)
 })
 
-test('a decision is recorded once, on the state that the operator saw, or comes back as stale', async () => {
+test('a decision is recorded once, on the state that the operator saw, or the operator learns of the conflict', async () => {
   // Without undo, which may take an unrecorded decision out of the outbox.
   const withoutUndo = peopleSteps.filter((candidate) => candidate !== peopleSteps[3])
-  const outcomes = { recorded: 0, stale: 0 }
+  const outcomes = { recorded: 0, stale: 0, crossed: 0 }
   const property = fc.asyncProperty(
     sequenceOf([...networkSteps, ...withoutUndo, reloadStep], 120),
     async (steps) => {
@@ -171,7 +172,11 @@ test('a decision is recorded once, on the state that the operator saw, or comes 
         const stale = staleDecisions.filter(
           (decision) => decision.dispositions[0].comment === comment,
         )
-        if (stale.length > 0) {
+        if (stale[0]?.recorded) {
+          outcomes.crossed++
+          expect(['real', 'judged_bad']).toContain(kind)
+          expect(recorded).toMatchObject([{ id: seen.id, kind, defectId }])
+        } else if (stale.length > 0) {
           outcomes.stale++
           expect([recorded, stale.map((decision) => decision.resultID)]).toEqual([[], [seen.id]])
         } else {
@@ -184,8 +189,8 @@ test('a decision is recorded once, on the state that the operator saw, or comes 
   )
   await fc.assert(property, options)
 
-  // The property must have met both cases.
-  expect(Math.min(outcomes.recorded, outcomes.stale)).toBeGreaterThan(50)
+  // The property must have met each case.
+  expect(Math.min(...Object.values(outcomes))).toBeGreaterThan(50)
 })
 
 test('the final state does not depend on the order of responses', async () => {

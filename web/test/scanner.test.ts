@@ -22,6 +22,13 @@ test.each([
   ['a slow reader', 'FD1F\n', 150, ['scan FD1F']],
   ['a slow reader without Enter', 'FD1F', 150, ['ignored']],
   ['a serial that is typed', 'PCF-F\n', 400, ['scan PCF-F']],
+  ['a digit', '1', 0, ['1']],
+  ['a worn digit', '11', 15, ['1']],
+  ['digits that decide', '121', 800, ['1', '2', '1']],
+  ['a number that is typed', '1324', 300, ['scan 1324']],
+  ['a number that is typed slowly', '1124\n', 650, ['scan 1124']],
+  ['a number of equal digits', '111', 300, ['scan 111']],
+  ['two digits', '12', 300, ['ignored']],
   ['Enter by hand', 'f\n', 400, ['f', 'Enter']],
 ])('%s', (_, keys, gap, want) => {
   for (const busy of [false, true]) {
@@ -34,7 +41,9 @@ test.each([
     for (const [i, character] of [...keys].entries()) {
       const action = /[PC]/.test(character) ? undefined : () => got.push(character)
       if (character !== '\n') {
-        filter.press({ character, at: i * gap, action, guarded: /[fd]/i.test(character) })
+        const mayBeginSerial = /\d/.test(character)
+        const guarded = mayBeginSerial || /[fd]/i.test(character)
+        filter.press({ character, at: i * gap, action, guarded, mayBeginSerial })
       } else if (!filter.terminate(i * gap)) got.push('Enter')
       if (!busy) vi.advanceTimersByTime(gap)
     }

@@ -134,7 +134,7 @@ test('offline, the outbox takes five decisions, keeps them over a reload, and se
   expect(node.kindsOn('a')).toHaveLength(5)
   store.dispatch({ type: 'retryPressed' })
   await settle()
-  expect(store.getSnapshot().unsentCount).toBe(0)
+  expect(store.getSnapshot()).toMatchObject({ unsentCount: 0, notice: 'outboxFree' })
   expect(node.kindsOn('a')).toHaveLength(5)
 })
 
@@ -422,4 +422,52 @@ test('a decision applies to the revision on the screen, not to a newer one that 
   await settle()
   expect(store.getSnapshot().staleDecisions).toMatchObject([{ resultID: 'a', revision: '1' }])
   expect(node.kindsOn('a')).toEqual([])
+})
+
+test('the count is of parts, and of the present operator', async () => {
+  const store = await openStore(createFakeNode([result('a', 1, 2), result('b', 2, 2)]))
+  const counts = []
+  for (let i = 0; i < 3; i++) {
+    decide(store, 'real')
+    counts.push(store.getSnapshot().decidedCount)
+  }
+  store.dispatch({ type: 'operatorChanged', name: 'Anna' })
+  expect([...counts, store.getSnapshot().decidedCount]).toEqual([0, 1, 1, 0])
+})
+
+/** Li Na decides one of the two defects of a. Then `meanwhile` runs, and Wang judges a bad. */
+async function finishBehindHerBack(meanwhile: (store: ReviewStore) => void) {
+  const node = createFakeNode([result('a', 1, 2), result('b', 2)])
+  const store = await openStore(node)
+  store.dispatch({ type: 'attendanceChanged', attended: true })
+  await settle()
+  decide(store, 'real')
+  await settle()
+  meanwhile(store)
+  decide(await openStore(node, memoryStorage(), memoryStorage(), 'Wang'), 'judged_bad')
+  await settle()
+  return { node, store }
+}
+
+test('back from another view, the page leaves a part that a colleague has finished', async () => {
+  const { node, store } = await finishBehindHerBack((it) =>
+    it.dispatch({ type: 'attendanceChanged', attended: false }),
+  )
+  store.dispatch({ type: 'attendanceChanged', attended: true })
+  decide(store, 'false_call')
+  await settle()
+  expect(store.getSnapshot()).toMatchObject({ current: { id: 'b' }, notice: 'finishedMeanwhile' })
+  expect(node.kindsOn('a')).toEqual(['real', 'judged_bad'])
+})
+
+test('a key on a part that a colleague has finished on the screen needs a confirmation', async () => {
+  const { node, store } = await finishBehindHerBack(() => {})
+  node.streams[0].result(await node.getResult('a'))
+  await settle()
+  decide(store, 'false_call')
+  expect(store.getSnapshot().overrulePrompt).toMatchObject({ theirs: [{ kind: 'judged_bad' }] })
+  store.dispatch({ type: 'overruleAnswered', confirmed: false })
+  await settle()
+  expect(store.getSnapshot().current?.id).toBe('b')
+  expect(node.kindsOn('a')).toEqual(['real', 'judged_bad'])
 })

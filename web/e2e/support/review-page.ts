@@ -7,7 +7,7 @@ import { password, type AssayNode } from './node.ts'
 // Two rules of the page, in milliseconds. docs/how-to/review.md explains them.
 /** An image must have been on the screen for this long before a key decides. */
 export const minViewingTime = 300
-/** The page holds a key back for this long, because it may be the start of a scanned code. */
+/** The page holds a key back for at least this long, because it may be the start of a serial. */
 const keyHoldBack = 200
 
 /** Runs in the page. Reports whether a key would decide now, by the page's own clock. */
@@ -110,6 +110,7 @@ export class ReviewPage {
       (delay) => new Promise((resolve) => setTimeout(() => requestAnimationFrame(resolve), delay)),
       keyHoldBack,
     )
+    await this.page.waitForFunction(() => !document.body.hasAttribute('data-keys-wait'))
   }
 
   /** Presses keys as a person does: one at a time, each after seeing the image. */

@@ -4,18 +4,27 @@ import { createPortal } from 'react-dom'
 import { useApp } from '../app/context.ts'
 import { NodeText } from '../problems/NodeText.tsx'
 import { Dialog } from '../ui/Dialog.tsx'
-import type { Identity } from '../wire.gen.ts'
+import type { Alarm, Identity } from '../wire.gen.ts'
 import { icons, NoticeList, NoticeText } from './NoticeList.tsx'
 import { levels, noticesOf, type Notice } from './notices.ts'
 import './style.css'
 import { useAcknowledge, useAlarmClassLabel, useAlarms } from './useAlarms.ts'
 
+interface Props {
+  identity: Identity
+  withSetup?: boolean
+  /** Leaves out the alarms of other stations. It also leaves out stopped stations, which a run screen shows anyway. */
+  only?: { line: string; station: string }
+}
+
 /** One row with the most urgent alarm or station, however many there are. It opens the list of all. */
-export function AlarmBar({ identity, withSetup }: { identity: Identity; withSetup: boolean }) {
+export function AlarmBar({ identity, withSetup, only }: Props) {
   const { t, snapshot } = useApp()
-  const alarms = useAlarms()
+  const concerns = (alarm: Alarm) =>
+    !only || (['', only.line].includes(alarm.line) && ['', only.station].includes(alarm.station))
+  const alarms = useAlarms()?.filter(concerns)
   const classLabel = useAlarmClassLabel(alarms)
-  const stations = snapshot.unreachableSince ? [] : snapshot.readiness?.stoppedStations
+  const stations = only || snapshot.unreachableSince ? [] : snapshot.readiness?.stoppedStations
   const notices = noticesOf(alarms ?? [], stations ?? [], t, classLabel).filter(
     ({ level }) => withSetup || level !== 'setup',
   )

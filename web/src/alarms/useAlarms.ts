@@ -3,7 +3,7 @@ import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { hasReviewerRole } from '../auth/api.ts'
 import { useClassLabel } from '../line/useClassLabel.ts'
-import { usePolled, useRequest } from '../ui/hooks.ts'
+import { untilVisible, usePolled, useRequest } from '../ui/hooks.ts'
 import type { Alarm, Identity } from '../wire.gen.ts'
 import { isAboutDefect } from './notices.ts'
 
@@ -15,12 +15,6 @@ const changedEvent = 'assay:alarms'
 
 /** Has every list of alarms on the page read them again. */
 export const reloadAlarms = () => void dispatchEvent(new Event(changedEvent))
-
-/** A tab that nobody sees must not keep its session alive. */
-async function untilVisible(): Promise<void> {
-  if (!document.hidden) return
-  await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }))
-}
 
 /** The active alarms. They are polled, because the event stream needs the database and this route does not. */
 export function useAlarms(): Alarm[] | undefined {

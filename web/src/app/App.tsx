@@ -14,7 +14,6 @@ import { AccountDialog, BarrierDialog, OperatorDialog } from '../auth/AuthDialog
 import { EntryDialog } from '../auth/FirstAdminDialog.tsx'
 import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
-import { ExportDialog } from '../export/ExportDialog.tsx'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
 import { LineView } from '../line/LineView.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
@@ -26,13 +25,16 @@ import { rulesOf } from '../state/rules.ts'
 import type { ReviewStore } from '../state/store.ts'
 import { Banner } from './Banner.tsx'
 import { AppContext, type AppContextValue } from './context.ts'
-import { navigate, useRoute } from './route.ts'
+import { navigate, toApiFilter, useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
 import { consoleViews } from './views.ts'
 
 const Console = lazy(() => import('../console/Console.tsx'))
-// An operator's page rarely needs a part's report, so it is loaded on demand.
+// An operator's page rarely needs an export or a part's report, so they are loaded on demand.
+const ExportDialog = lazy(async () => ({
+  default: (await import('../export/ExportDialog.tsx')).ExportDialog,
+}))
 const PartReport = lazy(async () => ({
   default: (await import('../report/PartReport.tsx')).PartReport,
 }))
@@ -59,6 +61,10 @@ export function App({ store }: { store: ReviewStore }) {
     () => store.dispatch({ type: 'operatorChanged', name: operator }),
     [store, operator],
   )
+
+  // Nothing that was loaded for one account may stay on the screen for the next.
+  const viewer = identity === undefined ? '' : JSON.stringify([identity?.name, identity?.lines])
+  useLayoutEffect(() => store.dispatch({ type: 'viewerChanged', viewer }), [store, viewer])
 
   const showsLine = !!identity && route.view === 'line'
   const showsConsole = consoleViews.some((name) => name === route.view)
@@ -87,7 +93,7 @@ export function App({ store }: { store: ReviewStore }) {
   useEffect(() => {
     store.dispatch({ type: 'listOpened', scope })
     return () => store.dispatch({ type: 'listClosed' })
-  }, [store, JSON.stringify(scope)])
+  }, [store, JSON.stringify(scope), `${toApiFilter(scope.filter)}`]) // a day depends on the plant's zone
 
   const { language } = settings
   const noun = store.recipeOf(snapshot.current)?.noun
@@ -132,7 +138,7 @@ export function App({ store }: { store: ReviewStore }) {
 
   return (
     <AppContext value={context}>
-      {showsRun && identity !== null && <RunPage route={route} />}
+      {showsRun && identity && <RunPage key={viewer} {...{ route, identity }} />}
       {/* oxlint-disable-next-line jsx-a11y/no-static-element-interactions -- it only keeps the focus where it is */}
       <div className="page" hidden={showsRun} onMouseDown={keepFocusOnPage}>
         <TopBar
@@ -142,11 +148,13 @@ export function App({ store }: { store: ReviewStore }) {
           onExport={() => setDialog('export')}
           onOperatorClick={() => setDialog('operator')}
         />
-        <Banner
-          identity={identity}
-          inConsole={showsConsole}
-          withSetup={route.view !== 'products'}
-        />
+        {!showsRun && (
+          <Banner
+            identity={identity}
+            inConsole={showsConsole}
+            withSetup={route.view !== 'products'}
+          />
+        )}
         {showsReview && !mayOpenGuide && <ReviewView />}
         {consoleOpened && identity && (
           <Activity mode={showsConsole ? 'visible' : 'hidden'}>
@@ -157,13 +165,15 @@ export function App({ store }: { store: ReviewStore }) {
         )}
         <Suspense>
           {showsReport && identity && (
-            <PartReport key={route.params.id} id={route.params.id ?? ''} />
+            <PartReport key={viewer + route.params.id} id={route.params.id ?? ''} />
           )}
         </Suspense>
-        {showsLine && <LineView {...{ route, identity, operator }} />}
+        {showsLine && <LineView key={viewer} {...{ route, identity, operator }} />}
       </div>
       {dialog === 'export' && identity && (
-        <ExportDialog {...{ route, identity, operator }} onClose={closeDialog} />
+        <Suspense>
+          <ExportDialog route={route} onClose={closeDialog} />
+        </Suspense>
       )}
       <ConflictDialogs />
       {barrier && <BarrierDialog barrier={barrier} />}

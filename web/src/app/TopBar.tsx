@@ -4,6 +4,7 @@ import { displayName } from '../auth/api.ts'
 import { isFiltered, paramsOf } from '../state/lists.ts'
 import type { Snapshot } from '../state/state.ts'
 import { Logo } from '../ui/Logo.tsx'
+import { PlantZone } from '../ui/PlantZone.tsx'
 import { useApp } from './context.ts'
 import { href } from './route.ts'
 import type { Settings } from './settings.ts'
@@ -55,6 +56,7 @@ export function TopBar({ settings, isLoggedIn, activeTab, onExport, onOperatorCl
         </nav>
       )}
       <span className="grow" />
+      <PlantZone />
       {trouble && (
         <a className={`node-status ${trouble}`} href="#system/nodes">
           <i />

@@ -1,6 +1,7 @@
 // The URL's fragment, "#VIEW[/PATH][?PARAMS]", is the page's state. The node serves the page at "/" only.
 import { useMemo, useSyncExternalStore } from 'react'
 import type { Query } from '../api/routes.ts'
+import { fromLocalTime } from '../i18n/time.ts'
 import { parseKind } from '../state/kind.ts'
 
 export type Params = Record<string, string | undefined>
@@ -25,6 +26,7 @@ export const filterNames = [
   'view',
   'reference',
   'area',
+  'challengeParts',
 ] as const
 /** Selects the results of a list. See "Links" in docs/how-to/review.md. */
 export type Filter = Partial<Record<(typeof filterNames)[number], string>>
@@ -84,11 +86,10 @@ export function useRoute(): Route {
 export const filterOf = (params: Params): Filter =>
   Object.fromEntries(filterNames.flatMap((name) => (params[name] ? [[name, params[name]]] : [])))
 
-/** Local midnight, a number of days after a day. A malformed day is returned as it is, for the node to refuse. */
+/** The plant's midnight, a number of days after a day. A malformed day is returned as it is, for the node to refuse. */
 function midnight(day: string, days: number): string {
-  const at = new Date(`${day}T00:00:00`)
-  at.setDate(at.getDate() + days)
-  return Number.isNaN(at.getTime()) ? day : at.toISOString()
+  const date = new Date(Date.parse(`${day}T00:00Z`) + days * 86400_000)
+  return Number.isNaN(date.getTime()) ? day : fromLocalTime(date.toISOString().slice(0, 16))
 }
 
 /** A filter as parameters of GET /v1/results. matchesLocalFilter applies the criteria that the node cannot. */
@@ -100,13 +101,14 @@ export function toApiFilter(filter: Filter): URLSearchParams {
     recipe: filter.recipe,
     lot: filter.lot,
     defect_class: filter.decision === 'escape' ? '' : parseKind(filter.class).class, // no model called a missed defect
-    from: filter.from || (filter.day && midnight(filter.day, 0)),
-    to: filter.to || (filter.day && midnight(filter.day, 1)),
+    from: fromLocalTime(filter.from) || (filter.day && midnight(filter.day, 0)),
+    to: fromLocalTime(filter.to) || (filter.day && midnight(filter.day, 1)),
+    products: filter.challengeParts === 'none' || undefined,
   } satisfies Query<'GET /v1/results'>
   const verdicts = filter.verdict?.split(',').map((v) => ['verdict', v]) ?? []
   return new URLSearchParams(
-    [...Object.entries(params), ...verdicts].filter(
-      (param): param is [string, string] => !!param[1],
+    [...Object.entries(params), ...verdicts].flatMap(([name, value]) =>
+      value ? [[name, `${value}`]] : [],
     ),
   )
 }

@@ -1,18 +1,27 @@
 import { useEffect, useState } from 'react'
 import { identityChangedEvent, loginRequiredEvent, RefusedError } from '../api/http.ts'
+import { setPlantZone } from '../i18n/time.ts'
+import { untilVisible } from '../ui/hooks.ts'
 import { fetchIdentity } from './api.ts'
 import type { Identity } from '../wire.gen.ts'
 
 const retryDelay = 2000 // milliseconds
-/** A proxy may end a sign-on or change its groups, and tells nobody. Milliseconds. */
-const ssoCheckDelay = 30_000
+/**
+ * Nothing reports that a proxy has ended a sign-on, that somebody else has logged in in another tab, or that the plant
+ * has another time zone. Milliseconds.
+ */
+const checkDelay = 30_000
 
 /** Why a password would not let the user in. */
 export type Barrier = { kind: 'signOnEnded' } | { kind: 'noAccess'; message: string }
 
 /** The user's identity: undefined until the node has answered, null without access. */
 export function useIdentity() {
-  const [identity, setIdentity] = useState<Identity | null>()
+  const [identity, storeIdentity] = useState<Identity | null>()
+  const setIdentity = (next: Identity | null) => {
+    if (next) setPlantZone(next.timeZone)
+    storeIdentity((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next))
+  }
   const [barrier, setBarrier] = useState<Barrier>()
   useEffect(() => {
     const unmounted = new AbortController()
@@ -25,9 +34,9 @@ export function useIdentity() {
         const loaded = await fetchIdentity()
         if (unmounted.signal.aborted) return
         sso = loaded.sso ?? false
-        setIdentity((old) => (JSON.stringify(old) === JSON.stringify(loaded) ? old : loaded))
+        setIdentity(loaded)
         setBarrier(undefined)
-        if (sso) loadLater(ssoCheckDelay)
+        loadLater(checkDelay)
       } catch (error) {
         if (unmounted.signal.aborted) return
         if (error instanceof RefusedError) {
@@ -41,7 +50,7 @@ export function useIdentity() {
 
     function loadLater(delay: number): void {
       clearTimeout(timer)
-      timer = setTimeout(() => void load(), delay)
+      timer = setTimeout(() => void untilVisible().then(load), delay)
     }
 
     function onLoginRequired(): void {

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react'
 import { useApp } from '../app/context.ts'
-import { formatTime } from '../i18n/index.ts'
+import { formatClock } from '../i18n/time.ts'
 import { toReviewItem, type ReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
@@ -88,10 +88,9 @@ function SameLocations({ locations }: { locations: Location[] }) {
 
 /** An earlier run shows the same location. Another view shows its whole image. */
 function SameSerialResult({ other, item, box }: Props & { other: Result }) {
-  const { language } = useApp()
   const location = box && findSameLocations(item.result, box, [other]).at(0)
   const otherItem = location?.item ?? toReviewItem(other)
-  const time = formatTime(other.received ?? '', language, { hour: '2-digit', minute: '2-digit' })
+  const time = formatClock(other.received ?? '')
   return (
     <li>
       <Thumbnail item={otherItem} box={location?.box} />

@@ -16,13 +16,12 @@ import {
   activeDispositions,
   foundByContainment,
   operatorOf,
-  parseVerdict,
   type CalledDefect,
   type Disposition,
   type ReviewItem,
 } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
-import { VerdictBadge } from '../ui/badges.tsx'
+import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { Fold } from '../ui/Fold.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
@@ -31,7 +30,7 @@ import type { ClassRule, Result } from '../wire.gen.ts'
 import { CollectButton } from './CollectButton.tsx'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
-import { causeOf, explainClean, explainVerdict } from './explanation.ts'
+import { causeOf, explainClean, explainVerdict, inspectionVerdict, namesOf } from './explanation.ts'
 import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
 import { CauseText } from './Reasons.tsx'
@@ -48,7 +47,7 @@ interface Props {
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex, isBrief }: Props) {
-  const { t, store } = useApp()
+  const { t, store, snapshot } = useApp()
   const defect = item.defects.at(defectIndex)
   const cause = causeOf(item.result)
   const isUnmeasured = item.defects.some((it) => it.class === 'edge_not_found')
@@ -64,6 +63,9 @@ export function DetailsPanel({ item, defectIndex, isBrief }: Props) {
       aria-label={t.verdictReason(t.verdicts[item.verdict])}
     >
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
+      {snapshot.finishedByOthers.length > 0 && (
+        <StatusHint>{t.finishedBy(namesOf(item, snapshot.finishedByOthers))}</StatusHint>
+      )}
       {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
       {ejected && <StatusHint>{t.ejectedHint}</StatusHint>}
       {item.result.master && <StatusHint>{t.masterHint}</StatusHint>}
@@ -135,9 +137,18 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
     count &&
     `${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`
   const score = `${t.score} ${defect.score.toFixed(2)}`
+  const { whole, defects } = store.decisionsOf(item)
+  const decision =
+    whole?.kind === 'judged_good' && item.verdict === 'PASS'
+      ? whole
+      : defects[item.defects.indexOf(defect)]
   return (
     <div>
-      <VerdictBadge verdict={defect.verdict} />
+      {decision ? (
+        <DispositionBadge kind={decision.kind} />
+      ) : (
+        <VerdictBadge verdict={defect.verdict} />
+      )}
       <h1>{classLabel(item, kindOf(defect), defect.tool)}</h1>
       <ValueBars values={value ? [value] : defect.values} />
       {wrongCount && <p className="wrong-count">{wrongCount}</p>}
@@ -212,12 +223,12 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const budget = result.frame?.budget
   const pose = locatedPose(result)
   const announced = result.announced.at(0)
-  const contained = result.effective?.reason === 'CONTAINED'
-  const verdict = announced && !contained ? parseVerdict(announced.verdict) : item.verdict
+  const verdict = inspectionVerdict(item)
   return (
     <section>
       <h2>{t.verdictReason(t.verdicts[verdict])}</h2>
       <p>{explainVerdict(item, t, (kind, tool) => classLabel(item, kind, tool))}</p>
+      {verdict !== item.verdict && <p>{t.verdictNow(t.verdicts[item.verdict])}</p>}
       <DefinitionList
         rows={[
           [

@@ -158,7 +158,7 @@ function RepairDialog({ item: { result }, onClose }: { item: ReviewItem; onClose
             onChange={(event) => setNote(event.target.value)}
           />
         </label>
-        {snapshot.unsentCount > 0 && <p className="hint">{t.outboxFull}</p>}
+        {snapshot.unsentCount > 0 && <p className="hint">{t.outboxWaits}</p>}
         {error && (
           <p className="hint" role="alert">
             {error}

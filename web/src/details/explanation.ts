@@ -1,7 +1,17 @@
 // Explains a verdict to an operator.
+import { displayName } from '../auth/api.ts'
 import { builtInLabel, regionLabel, type Language, type Texts } from '../i18n/index.ts'
 import { describeProblem, finestCode, type Problem } from '../problems/sentence.ts'
-import { counts, isSpotCheck, type CalledDefect, type ReviewItem } from '../state/item.ts'
+import {
+  counts,
+  isSpotCheck,
+  operatorOf,
+  parseVerdict,
+  type CalledDefect,
+  type Disposition,
+  type ReviewItem,
+  type Verdict,
+} from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
 import type { Judgement, Result, ToolValue, WrongCount } from '../wire.gen.ts'
 import { formatExpected, formatFailure } from './values.ts'
@@ -108,6 +118,24 @@ export function explainVerdict(
   return isSpotCheck(item) ? t.spotCheckHint : t.allPassed
 }
 
-/** What to say about a frame that has neither a defect nor a cause. */
-export const explainClean = (item: ReviewItem, t: Texts) =>
-  item.decidedByOperator && item.verdict === 'FAIL' ? t.judgedBad : t.noDefects
+/** What to say about a frame that has neither a cause nor a defect that stands. */
+export function explainClean(item: ReviewItem, t: Texts): string {
+  if (!item.decidedByOperator || item.verdict !== 'FAIL') return t.noDefects
+  return item.defects.length > 0 ? t.judgedBadAsWhole : t.judgedBad
+}
+
+const strictestFirst: Verdict[] = ['FAIL', 'UNDETERMINED', 'REVIEW', 'PASS']
+
+/** The verdict that explainVerdict explains. It is that of the inspection, whatever people have decided since. */
+export function inspectionVerdict({ result, dispositions, verdict }: ReviewItem): Verdict {
+  const announced = result.announced.at(0)
+  if (result.effective?.reason === 'CONTAINED') return verdict
+  if (announced) return parseVerdict(announced.verdict)
+  if (dispositions.length === 0) return verdict
+  const judged = result.judgements.filter(counts).map((it) => parseVerdict(it.verdict))
+  return strictestFirst.find((it) => judged.includes(it)) ?? verdict
+}
+
+/** The authors of some of an item's dispositions, each once. */
+export const namesOf = (item: ReviewItem, dispositions: Disposition[]) =>
+  [...new Set(dispositions.map((it) => displayName(operatorOf(item, it) ?? '')))].join(', ')

@@ -34,7 +34,13 @@ export function BulkDialog({ kind, selection, seen, onClose, onDone }: Props) {
   const label = unseen ? t.reason : t.note
   const record = () =>
     run(async () => {
-      await store.decideBulk(id, kind, comment.trim(), results)
+      await store.decideBulk(
+        id,
+        kind,
+        comment.trim(),
+        results,
+        (it) => selection.get(it)?.name ?? it,
+      )
       onDone()
     })
   return (
@@ -60,7 +66,7 @@ export function BulkDialog({ kind, selection, seen, onClose, onDone }: Props) {
         <progress
           aria-label={t.record}
           max={results.length}
-          value={snapshot.bulkProgress.recorded + snapshot.bulkProgress.skipped}
+          value={snapshot.bulkProgress.recorded + snapshot.bulkProgress.skipped.length}
         />
       )}
       {error && <p role="alert">{`${t.bulkFailed} (${error})`}</p>}

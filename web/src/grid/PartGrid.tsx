@@ -5,6 +5,7 @@ import { useApp } from '../app/context.ts'
 import { NoticeLine } from '../review/DecisionBar.tsx'
 import { EmptyState } from '../review/EmptyState.tsx'
 import { lastVisibleIndex, ListFooter } from '../review/QueueList.tsx'
+import { timeOfClick } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { useRequest } from '../ui/hooks.ts'
 import { BulkDialog } from './BulkDialog.tsx'
@@ -151,7 +152,7 @@ function BulkBar({
         {decisionButton('judged_good', 'good')}
         {decisionButton('judged_bad', 'bad')}
         {decisionButton('inconclusive', 'hold')}
-        <button className="key-button minor" onClick={(event) => store.undo(event.timeStamp)}>
+        <button className="key-button minor" onClick={(event) => store.undo(timeOfClick(event))}>
           <kbd>U</kbd>
           {t.undo}
         </button>

@@ -1,5 +1,6 @@
 // What the grid lays out and selects.
 import type { ApiClient } from '../api/client.ts'
+import { toLocalTime } from '../i18n/time.ts'
 import { toReviewItem, type ReviewItem } from '../state/item.ts'
 import { matchesLocalFilter, queryOf, type Scope } from '../state/lists.ts'
 
@@ -9,13 +10,14 @@ export const maxTiles = 24
 /** By result id: the state that was selected. The node skips a result that has changed since. */
 export type Selection = Map<
   string,
-  { revision: string; defects: number; explainedByDefects: boolean }
+  { name: string; revision: string; defects: number; explainedByDefects: boolean }
 >
 
 export const toSelectionEntry = (item: ReviewItem) =>
   [
     item.id,
     {
+      name: item.result.frame?.serial || toLocalTime(item.received).replace('T', ' '),
       revision: item.result.revision,
       defects: item.defects.length,
       explainedByDefects: item.explainedByDefects,

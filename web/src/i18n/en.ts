@@ -55,6 +55,7 @@ export const en = (part: string) => ({
   noDefects: 'No defect was found in this image.',
   defect: (n: number) => `Defect ${n}`,
   verdictReason: (verdict: string) => `Why the verdict was “${verdict}”`,
+  verdictNow: (verdict: string) => `The verdict has since become “${verdict}”.`,
   calledDefects: (fail: number, review: number) =>
     [
       fail && `Defects above the fail threshold: ${fail}.`,
@@ -201,6 +202,7 @@ export const en = (part: string) => ({
   hours: (n: number) => `${n} h`,
   days: (n: number) => `${n} d`,
   menu: 'Menu',
+  timesIn: (zone: string) => `Times in ${zone}`,
   unreachable: 'No answer',
   notReady: 'Not judging',
   theme: 'Dark or light theme',
@@ -296,6 +298,13 @@ export const en = (part: string) => ({
   moreSerials: 'These are the most recent. Type more of the serial to find an older one.',
   stale: `This ${part} has changed`,
   staleHint: `Your decision was made on an older state and is not recorded. Look at the ${part} and decide again.`,
+  staleRecorded: `Somebody else decided at the same time. Your decision is recorded as well, because it stops the ${part}.`,
+  finishedByAnother: `Somebody else has finished this ${part}`,
+  finishedBy: (names: string) => `${names} has finished this ${part} since you opened it.`,
+  finishedMeanwhile: (serial: string, names: string) =>
+    `${serial || `Your last ${part}`} needs no decision any more.` +
+    (names && ` ${names} has decided it while you were away.`),
+  addMine: 'Record mine too',
   yourDecision: 'Your decision',
   lookAgain: 'Look again',
   overrule: 'Overrule another person?',
@@ -309,7 +318,11 @@ export const en = (part: string) => ({
   stay: 'Stay',
   logoutFailed: 'You are still logged in: the node does not answer. Try again.',
   noHeatmap: `No heatmap was made for this ${part}.`,
-  outboxFull: 'The node has not recorded your last decisions yet. Wait a moment.',
+  outboxWaits: 'The node has not recorded your last decisions yet. Wait a moment.',
+  outboxFull:
+    'Not recorded: your earlier decisions are still waiting for the node. Wait, then press again.',
+  outboxFree: 'The node answers again. Your last key was not recorded, so press it again.',
+  bulkRunning: 'Not undone: the bulk decision is still being recorded. Wait, then press again.',
   noCalledDefect: `No defect was found here: judge the whole ${part}, or press S to hold it.`,
   nothingToUndo: 'There is nothing to undo.',
   operatorRequired: 'Enter your name first.',
@@ -398,6 +411,8 @@ export const en = (part: string) => ({
   area: 'Area',
   line: 'Line',
   class: 'Class',
+  challengeParts: 'Challenge parts',
+  leftOut: 'left out',
   day: 'Day',
   from: 'From',
   to: 'Until',
@@ -494,10 +509,10 @@ export const en = (part: string) => ({
     'Scroll through them first, or ask an engineer. Parts in which no defect was found, ' +
     'or stopped for another reason too, must be opened one by one.',
   bulkFailed: 'Only some may have been recorded. Try again, or close this and undo.',
-  bulkDone: (n: number, skipped: number) =>
+  bulkDone: (n: number, skipped: number, names: string) =>
     `Recorded for ${count(n, 'part')}.` +
     (skipped
-      ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, ` +
+      ? ` Skipped ${skipped}: ${names}. Possible reasons: changed meanwhile, confirmed as defective, no image ever arrived, ` +
         'frozen camera, or, unless an engineer gives a reason, held by another person or image gone.'
       : ''),
   bulkUndoing: 'Undoing the bulk decision…',
@@ -515,6 +530,7 @@ export const en = (part: string) => ({
   causes,
   allPassed: 'Every check passed.',
   judgedBad: `No check found a defect, but an operator judged the ${part} bad.`,
+  judgedBadAsWhole: `An operator judged the whole ${part} bad.`,
   inCheck: (check: string, text: string) => `${check}: ${text}`,
   withLimit: (reading: string, limit: number) => `${reading}, limit ${limit}`,
   withScore: (defect: string, score: string) => `${defect}, score ${score}`,
@@ -629,26 +645,10 @@ export const en = (part: string) => ({
       values: 'Measured values',
       labels: 'Training data',
     },
-    fields: {
-      from: 'From (local time)',
-      to: 'Until (local time)',
-      line: 'Line',
-      station: 'Station',
-      recipe: 'Product',
-      lot: 'Lot',
-      serial: 'Serial',
-      defect_class: 'Class',
-    },
-    filters: {
-      verdict: 'verdict',
-      decision: 'decision',
-      class: 'class',
-      view: 'view',
-      reference: 'template',
-      area: 'area',
-    },
-    ignored: (names: string[]) =>
-      `These filters of the list do not apply to the export: ${names.join(', ')}.`,
+    from: (zone: string) => `From (${zone})`,
+    to: (zone: string) => `Until (${zone})`,
+    list: 'List',
+    reason: 'Reason',
     aboutTables: 'An empty field means all. Times in the file are UTC.',
     aboutLabels:
       'A ZIP archive of the images that operators decided completely, ' +
@@ -786,6 +786,7 @@ export const en = (part: string) => ({
     HOLDER: 'The station is moving to another node. If this lasts, notify an engineer.',
     HANDSHAKE: `The PLC’s request and the images do not match. Inspect the ${part} again.`,
     NOT_INSPECTED: `No ${part} has been inspected yet.`,
+    NO_CALLS: 'No image has arrived in the last ten minutes.',
     MASTER: 'This is a challenge part. Take it off the line.',
     STOPPED: 'A challenge has stopped the station.',
     SUSPECT: 'A later challenge has failed.',
@@ -827,6 +828,7 @@ export const en = (part: string) => ({
     total: 'Total',
     rejects: 'Last parts that did not pass',
     someValues: (shown: number, all: number) => `${shown} of ${all} values`,
+    andMore: (defect: string, n: number) => `${defect}, and ${n} more like it`,
     noRejects: 'None in this shift',
   },
   changes: {

@@ -4,8 +4,10 @@ import { parseKind } from '../state/kind.ts'
 import { membersOf } from '../state/versions.ts'
 import type { ModelRef, Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
+import { plantZone } from './time.ts'
 import { zh } from './zh.ts'
 
+export { formatDateTime } from './time.ts'
 export type { Texts }
 export type Language = 'en' | 'zh'
 
@@ -74,18 +76,8 @@ export const formatModels = (ref: ModelRef, t: Texts) =>
     .map(({ name, version }) => t.withVersion(name, version))
     .join(' · ')
 
-/** An RFC 3339 time as 2026-12-30 14:05, in the browser's time zone. Every language reads that order alike. */
-export function formatDateTime(at: string): string {
-  const time = new Date(at)
-  const local = new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
-  return (local.toJSON() ?? '').slice(0, 16).replace('T', ' ')
-}
-
-export const formatTime = (
-  at: string | number,
-  language: Language,
-  options?: Intl.DateTimeFormatOptions,
-) => new Date(at).toLocaleTimeString(localeOf(language), options)
+export const formatTime = (at: string | number, language: Language) =>
+  new Date(at).toLocaleTimeString(localeOf(language), { timeZone: plantZone() })
 
 /** Like toFixed, but a negative number that rounds to zero loses its sign. Use it for every number that can be negative. */
 export const formatFixed = (number: number, decimals: number) =>

@@ -7,7 +7,8 @@ import { ScanFilter } from './scanner.ts'
 interface Handlers {
   /** at: when the key was pressed, by performance.now(). */
   onCommand(command: Command, at: number): void
-  onScan(code: string): void
+  onScan(code: string, typed: boolean): void
+  mayBeginSerial(character: string): boolean
   onEscape(): void
   onSpaceReleased(): void
   /** Several keys came too fast to be meant, and were no barcode. */
@@ -19,10 +20,11 @@ export function useKeyboard(handlers: Handlers): void {
   const latest = useLatest(handlers)
   useEffect(() => {
     const filter = new ScanFilter({
-      onScan(code) {
-        if (!findOpenDialog()) latest.current.onScan(code)
+      onScan(code, typed) {
+        if (!findOpenDialog()) latest.current.onScan(code, typed)
       },
       onIgnored: () => latest.current.onKeysIgnored(),
+      onWaiting: (waiting) => document.body.toggleAttribute('data-keys-wait', waiting),
     })
 
     function onKeyDown(event: KeyboardEvent): void {
@@ -56,6 +58,7 @@ export function useKeyboard(handlers: Handlers): void {
           at: event.timeStamp,
           action,
           guarded,
+          mayBeginSerial: !dialog && latest.current.mayBeginSerial(event.key),
         })
         if (isInCode) event.preventDefault()
       } else if (action) {

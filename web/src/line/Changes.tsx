@@ -13,12 +13,12 @@ import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import type { Texts } from '../i18n/en.ts'
-import { modelTitle } from '../i18n/index.ts'
+import { formatDateTime, modelTitle } from '../i18n/index.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import type { DefectSample, LineEvent, StatsGroup } from '../wire.gen.ts'
 import type { LineData } from './api.ts'
-import { formatPercent, inZoneOf, placeEvents } from './format.ts'
+import { formatPercent, imagesLink, placeEvents } from './format.ts'
 import { PlainTable } from './PlainTable.tsx'
 import { useClassLabel } from './useClassLabel.ts'
 
@@ -38,17 +38,13 @@ function Icon({ kind = '' }) {
   return <Shape size={16} aria-hidden />
 }
 
-function describe(
-  { kind, time, station, recipe, subject }: LineEvent,
-  data: LineData,
-  t: Texts,
-): string {
+function describe({ kind, time, station, recipe, subject }: LineEvent, t: Texts): string {
   const { release, kinds } = t.changes
   const what =
     kind === 'release'
       ? [release(recipe), subject.includes('@') && `${t.model} ${modelTitle(subject, t)}`]
       : [kinds[kind] ?? kind, station, recipe, subject]
-  return [inZoneOf(data.samples.to, time!), ...what].filter(Boolean).join(' · ')
+  return [formatDateTime(time!), ...what].filter(Boolean).join(' · ')
 }
 
 /** It belongs into a Plot of these samples. */
@@ -60,7 +56,7 @@ export function Marks(props: {
   const { t } = useApp()
   const { data, samples } = props
   return placeEvents(data.events, samples, markSpacing).map(({ x, events }) => {
-    const title = events.map((event) => describe(event, data, t)).join('\n')
+    const title = events.map((event) => describe(event, t)).join('\n')
     const kinds = new Set(events.map(({ kind }) => kind))
     const style = { left: `${100 * x}%` }
     return (
@@ -104,7 +100,7 @@ export function ChangesDialog({
               onClick={() => setChosen(i)}
             >
               <Icon kind={event.kind} />
-              {describe(event, data, t)}
+              {describe(event, t)}
             </button>
           </li>
         ))}
@@ -141,14 +137,10 @@ function RisenDefects({ data, event }: { data: LineData; event: LineEvent }) {
   const risen = ['', ...Object.keys(after.kinds)]
     .filter((name) => riseOf(name) > 0)
     .sort((a, b) => riseOf(b) - riseOf(a))
+  const filter = { ...where, from: event.time!, to: after.to ?? undefined }
+  // No list has only the frames that were not inspected, but the line view has their reasons.
   const linkTo = (name: string) =>
-    href('results', {
-      ...where,
-      layout: 'grid',
-      from: event.time!,
-      class: name,
-      verdict: name ? '' : 'FAIL,REVIEW,UNDETERMINED',
-    })
+    name ? imagesLink({ filter }, { class: name }) : href('line', { ...filter, recipe: '' })
   const rows = risen.map((name) => [
     <a key={name} href={linkTo(name)}>
       {name ? classLabel(name) : text.notInspected}

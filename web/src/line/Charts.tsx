@@ -1,17 +1,10 @@
 import { useState, type CSSProperties, type ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Params } from '../app/route.ts'
+import { formatClock, formatDateTime } from '../i18n/time.ts'
 import type { LineData } from './api.ts'
 import { ChangesDialog, Marks } from './Changes.tsx'
-import {
-  failsTooOften,
-  formatClock,
-  formatDateAndClock,
-  formatPercent,
-  imagesLink,
-  partCount,
-  undecided,
-} from './format.ts'
+import { failsTooOften, formatPercent, imagesLink, partCount, undecided } from './format.ts'
 import type { LineEvent, StatsGroup } from '../wire.gen.ts'
 
 /** A week's hours fit. */
@@ -57,9 +50,9 @@ function Plot({ data, samples, scale, centre, filter, describe, draw, children }
   if (!samples.length) return <p className="muted">{t.statistics.noParts}</p>
   const name = (group: StatsGroup) => {
     if (byLot) return group.lot ?? t.statistics.noLot
-    if (data.by === 'day') return group.from.slice(5, 10)
+    if (data.by === 'day') return formatDateTime(group.from).slice(5, 10)
     const isOneDay = Date.parse(data.samples.to) - Date.parse(data.samples.from) <= 25 * 3600_000
-    return isOneDay ? formatClock(group.from) : formatDateAndClock(group.from).slice(5)
+    return isOneDay ? formatClock(group.from) : formatDateTime(group.from).slice(5)
   }
   return (
     <div className="line-plot">
@@ -69,7 +62,7 @@ function Plot({ data, samples, scale, centre, filter, describe, draw, children }
         </span>
       ))}
       {samples.map((group, i) => {
-        const title = `${byLot ? name(group) : formatDateAndClock(group.from)}: ${describe(group)}`
+        const title = `${byLot ? name(group) : formatDateTime(group.from)}: ${describe(group)}`
         return (
           <a
             key={group.from + group.lot}

@@ -3,6 +3,8 @@ import { lazy, Suspense, useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { href, navigate, parseRoute, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
+import { useShownRecords } from '../export/shown.ts'
+import { formatDateTime, formatOffset } from '../i18n/time.ts'
 import { lightCodes, Warnings } from '../problems/Warnings.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { AlarmOffer } from './AlarmOffer.tsx'
@@ -10,7 +12,7 @@ import { distinct, hasTrend, loadLine, moveRange, periods, type LineData } from 
 import { Characteristics } from './Characteristics.tsx'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
-import { formatDateAndClock, isOver } from './format.ts'
+import { countedBy, isOver } from './format.ts'
 import { Losses } from './Losses.tsx'
 import { LostParts } from './LostParts.tsx'
 import { PartClasses } from './PartClasses.tsx'
@@ -54,6 +56,7 @@ function Figures({ route, operator, identity }: ViewProps) {
     pollInterval(params),
     href(operator, params),
   )
+  useShownRecords(countedBy(data?.filter ?? params))
   // Until the chosen figures have arrived, a link would lead to those before.
   const isOutdated = href('', data?.params ?? {}) !== href('', params)
   const placeholder = error ? t.statistics.title : t.loading
@@ -157,8 +160,7 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
     update(data.period === 'range' ? moveRange({ from, to }, direction) : { at })
   }
   const [isChoosingRange, setIsChoosingRange] = useState(false)
-  const range = `${formatDateAndClock(from)} – ${formatDateAndClock(to)}`
-  const zone = `UTC${to.slice(19).replace('Z', '')}`
+  const range = `${formatDateTime(from)} – ${formatDateTime(to)}`
   const stationNames = distinct([...data.stations.map(({ name }) => name), station])
   return (
     <div className="line-head">
@@ -168,7 +170,7 @@ function Heading({ data, params }: { data: LineData; params: Params }) {
             ? t.statistics.titleOf([line, station].filter(Boolean).join(' / '))
             : t.statistics.title}
         </h1>
-        <p className="muted">{`${range} (${zone}) · ${t.statistics.asOf(formatDateAndClock(now))}`}</p>
+        <p className="muted">{`${range} (${formatOffset(to)}) · ${t.statistics.asOf(formatDateTime(now))}`}</p>
       </div>
       {data.lines.length > 1 && (
         <select

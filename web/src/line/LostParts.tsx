@@ -4,13 +4,14 @@ import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, navigate, type Params } from '../app/route.ts'
 import { causeLabel, causeOf, describeCause } from '../details/explanation.ts'
+import { useShownRecords } from '../export/shown.ts'
+import { formatDateTime } from '../i18n/index.ts'
 import { toReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import type { Result } from '../wire.gen.ts'
-import { recipesIn, stats } from './api.ts'
-import { inZoneOf } from './format.ts'
+import { recipesIn } from './api.ts'
 import { useLossLabel } from './Losses.tsx'
 
 /** Milliseconds. */
@@ -19,17 +20,15 @@ const pageSize = 48
 
 async function loadLostParts({ reason, line, station, lot, from, to, page }: Params) {
   const query = { reason, line, station, lot, from, to, page_size: pageSize, page_token: page }
-  const [parts, { recipes }, period] = await Promise.all([
+  const [parts, { recipes }] = await Promise.all([
     call('GET /v1/lost-parts', { query: { ...nonEmpty(query), named: true } }),
     call('GET /v1/recipes'),
-    // Only the statistics tell the plant's time zone.
-    stats({ line, at: from }),
   ])
   const shown = recipesIn(
     parts.frames.flatMap(({ frame }) => frame ?? []),
     recipes,
   )
-  return { ...parts, recipes: shown.length > 0 ? shown : recipes, plantTime: period.to }
+  return { ...parts, recipes: shown.length > 0 ? shown : recipes }
 }
 
 export function LostParts({ params }: { params: Params }) {
@@ -37,8 +36,8 @@ export function LostParts({ params }: { params: Params }) {
   const { reason = '', line, station, lot, from, to } = params
   const { value, error } = usePolled(() => loadLostParts(params), pollInterval, '')
   const label = useLossLabel(value?.recipes ?? [])
-  const when = (time?: string | null) => (value && time ? inZoneOf(value.plantTime, time) : '')
-  const period = [from, to].map(when).filter(Boolean).join(' – ')
+  useShownRecords({ line, station, lot, from, to }, { reason, label: label(reason) ?? reason })
+  const period = [from, to].flatMap((time) => (time ? formatDateTime(time) : [])).join(' – ')
   return (
     <main className="line-view">
       <div className="line-head">
@@ -70,14 +69,14 @@ export function LostParts({ params }: { params: Params }) {
       )}
       <ul className="line-lost-parts">
         {value?.frames.map((result) => (
-          <LostPart key={result.id} result={result} time={when(result.received)} />
+          <LostPart key={result.id} result={result} />
         ))}
       </ul>
     </main>
   )
 }
 
-function LostPart({ result, time }: { result: Result; time: string }) {
+function LostPart({ result }: { result: Result }) {
   const { t, language } = useApp()
   const cause = causeOf(result)
   const item = toReviewItem(result)
@@ -96,7 +95,7 @@ function LostPart({ result, time }: { result: Result; time: string }) {
         {cause?.params?.guard && (
           <span title={describeCause(cause, t, language)}>{causeLabel(cause, t)}</span>
         )}
-        <small className="muted">{`${station} · ${time}`}</small>
+        <small className="muted">{`${station} · ${formatDateTime(result.received!)}`}</small>
       </a>
     </li>
   )

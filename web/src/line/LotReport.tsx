@@ -4,7 +4,9 @@ import type { ReactNode } from 'react'
 import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { navigate, type Params } from '../app/route.ts'
-import { formatModels } from '../i18n/index.ts'
+import { useShownRecords } from '../export/shown.ts'
+import { formatDateTime, formatModels } from '../i18n/index.ts'
+import { formatOffset } from '../i18n/time.ts'
 import { parseVerdict } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { Explanation } from '../ui/Explanation.tsx'
@@ -15,14 +17,7 @@ import type { ListResultsResponse } from '../wire.gen.ts'
 import { stats } from './api.ts'
 import { Capabilities } from './Characteristics.tsx'
 import { Pareto } from './Defects.tsx'
-import {
-  formatCount,
-  formatDateAndClock,
-  formatPercent,
-  inZoneOf,
-  partCount,
-  undecided,
-} from './format.ts'
+import { countedBy, formatCount, formatPercent, partCount, undecided } from './format.ts'
 import { Losses } from './Losses.tsx'
 import { PartClasses } from './PartClasses.tsx'
 import { PlainTable } from './PlainTable.tsx'
@@ -95,6 +90,7 @@ export function LotReport(name: LotName) {
   const { t } = useApp()
   const { value, error } = usePolled(() => loadLot(name), pollInterval, '')
   const now = value?.counts.now
+  useShownRecords(countedBy({ ...name }))
   return (
     <main className="line-view line-lot printable">
       <div className="line-head">
@@ -107,7 +103,7 @@ export function LotReport(name: LotName) {
           )}
           <p className="muted">
             {now
-              ? `${t.statistics.asOf(formatDateAndClock(now))} (UTC${value.counts.to.slice(19).replace('Z', '')})`
+              ? `${t.statistics.asOf(formatDateTime(now))} (${formatOffset(now)})`
               : !error && t.loading}
           </p>
         </div>
@@ -137,7 +133,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   const { t } = useApp()
   const { lotReport: text, statistics, verdicts } = t
   const when = (...times: (string | null | undefined)[]) =>
-    times.flatMap((time) => (time ? inZoneOf(lot.counts.to, time) : [])).join(' – ')
+    times.flatMap((time) => (time ? formatDateTime(time) : [])).join(' – ')
   const frames = (
     title: (n: number) => string,
     { results, totalSize }: ListResultsResponse,

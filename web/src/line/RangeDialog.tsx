@@ -1,9 +1,10 @@
 import { useState, type FormEvent } from 'react'
 import { useApp } from '../app/context.ts'
+import { toLocalTime } from '../i18n/time.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 
 interface Props {
-  /** RFC 3339, in the plant's zone. */
+  /** RFC 3339. */
   from: string
   to: string
   /** The times have no zone, so the node reads them on the plant's clock. */
@@ -13,7 +14,10 @@ interface Props {
 
 export function RangeDialog({ from, to, onApply, onClose }: Props) {
   const { t } = useApp()
-  const [range, setRange] = useState({ from: from.slice(0, 16), to: to.slice(0, 16) })
+  const [range, setRange] = useState({
+    from: toLocalTime(from).slice(0, 16),
+    to: toLocalTime(to).slice(0, 16),
+  })
   const isEmpty = !!range.from && !!range.to && range.from >= range.to
   const submit = (event: FormEvent) => {
     event.preventDefault()

@@ -55,7 +55,7 @@ export function Totals({ figures, filter, recipes, previous }: Props) {
         parts.retested > 0 && text.retested(formatCount(parts.retested)),
         recipes.some(({ regions }) => regions.some(({ each }) => each)) && text.imageIsOnePart,
       ],
-      link: imagesLink({ filter }, { verdict: 'FAIL,REVIEW,UNDETERMINED' }),
+      link: imagesLink({ filter }),
     },
     {
       title: losses.kinds.good_stopped!,

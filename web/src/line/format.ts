@@ -48,10 +48,6 @@ export const failsTooOften = ({
 }: Pick<StatsGroup, 'limits' | 'failedShare'>) =>
   !!limits?.beyond && (failedShare ?? 0) > limits.upper
 
-// The node writes times in the plant's zone, which need not be the browser's.
-export const formatClock = (time: string) => time.slice(11, 16)
-export const formatDateAndClock = (time: string) => `${time.slice(0, 10)} ${formatClock(time)}`
-
 export const isOver = (report: StatsReport) => Date.parse(report.to) <= Date.parse(report.now)
 
 /** The rate since the oldest of the given parts, which are newest first. It falls while a station stands still. */
@@ -62,9 +58,12 @@ export function partsPerMinute(parts: string[], now: string): number {
   return (60_000 * (parts.length - 1)) / elapsed
 }
 
+/** The results that the statistics count for a filter. */
+export const countedBy = (filter: Params): Params => ({ ...filter, challengeParts: 'none' })
+
 /** The link to the images behind a figure. */
 export const imagesLink = (data: Pick<LineData, 'filter'>, more: Params = {}) =>
-  href('results', { ...data.filter, layout: 'grid', ...more })
+  href('results', { ...countedBy(data.filter), layout: 'grid', ...more })
 
 /** The faults that a check reports for its box as a whole. */
 const faultOfBox =
@@ -93,13 +92,6 @@ export function groupByImage(locations: StatsGroup[]): [name: string, spots: Sta
   const sum = (spots: StatsGroup[]) =>
     spots.reduce((n, group) => n + group.called + group.defects.missed, 0)
   return [...found].sort((a, b) => sum(b[1]) - sum(a[1]))
-}
-
-/** A time as the plant's clock shows it, given another that the node has written in the plant's zone. */
-export function inZoneOf(plantTime: string, time: string): string {
-  const offset =
-    Date.parse(`${plantTime.slice(0, 19)}Z`) - 1000 * Math.floor(Date.parse(plantTime) / 1000)
-  return formatDateAndClock(new Date(Date.parse(time) + offset).toISOString())
 }
 
 /**

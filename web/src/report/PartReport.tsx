@@ -1,7 +1,8 @@
 // One part on paper, for a customer: its runs at all stations, and whether it may pass now.
 import { Printer } from 'lucide-react'
 import { useApp } from '../app/context.ts'
-import { formatDateTime } from '../i18n/index.ts'
+import { useShownRecords } from '../export/shown.ts'
+import { formatDateTime, plantZone } from '../i18n/time.ts'
 import { PlainTable } from '../line/PlainTable.tsx'
 import { ProblemText } from '../problems/ProblemText.tsx'
 import { parseVerdict, toReviewItem } from '../state/item.ts'
@@ -20,7 +21,7 @@ export function PartReport({ id }: { id: string }) {
   const { t, language } = useApp()
   const text = texts[language]
   const { value, error } = usePolled(() => loadReport(id), pollInterval, '')
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone
+  useShownRecords({ serial: value?.serial })
   return (
     <main className="line-view line-lot part-report printable">
       <div className="line-head">
@@ -28,7 +29,7 @@ export function PartReport({ id }: { id: string }) {
           <h1>{value ? text.title(value.serial || t.noSerial) : t.partReport}</h1>
           <p className="muted">
             {value
-              ? `${t.statistics.asOf(formatDateTime(value.at))} (${zone})`
+              ? `${t.statistics.asOf(formatDateTime(value.at))} (${plantZone()})`
               : !error && t.loading}
           </p>
         </div>

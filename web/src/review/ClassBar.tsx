@@ -1,6 +1,7 @@
 import type { MouseEvent } from 'react'
 import { useApp } from '../app/context.ts'
 import { digitKeys, type Command } from '../keyboard/commands.ts'
+import { timeOfClick } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
 
 interface Props {
@@ -12,7 +13,7 @@ interface Props {
 /** Confirms the selected defect under a class, with one key or one tap. */
 export function ClassBar({ item, names, onCommand }: Props) {
   const { t, classLabel } = useApp()
-  const run = (command: Command) => (event: MouseEvent) => onCommand(command, event.timeStamp)
+  const run = (command: Command) => (event: MouseEvent) => onCommand(command, timeOfClick(event))
   return (
     <div className="class-bar" role="group" aria-label={t.realDefectOfClass}>
       <span className="muted">{t.class}</span>

@@ -11,7 +11,7 @@ export function ConflictDialogs() {
   const { overrulePrompt, staleDecisions, queue } = useApp().snapshot
   if (overrulePrompt) return <OverruleDialog prompt={overrulePrompt} />
 
-  const stale = staleDecisions.at(0)
+  const stale = staleDecisions.find(({ recorded }) => !recorded) ?? staleDecisions.at(0)
   const item = stale && findItem(queue, stale.resultID)
   return item && <StaleDialog key={stale.id} decision={stale} item={item} />
 }
@@ -27,7 +27,7 @@ function StaleDialog({ decision, item }: { decision: PendingDecision; item: Revi
         theirs={activeDispositions(item.dispositions)}
         mine={decision.dispositions[0]}
       />
-      <p>{t.staleHint}</p>
+      <p>{decision.recorded ? t.staleRecorded : t.staleHint}</p>
       <button className="button-primary" onClick={dismiss}>
         {t.lookAgain}
       </button>
@@ -40,14 +40,19 @@ function OverruleDialog({ prompt }: { prompt: OverrulePrompt }) {
   const { t, store } = useApp()
   const answer = (confirmed: boolean) => store.dispatch({ type: 'overruleAnswered', confirmed })
   return (
-    <Dialog title={t.overrule} onClose={() => answer(false)} className="small" persistent>
+    <Dialog
+      title={prompt.contradicts ? t.overrule : t.finishedByAnother}
+      onClose={() => answer(false)}
+      className="small"
+      persistent
+    >
       <Conflict item={prompt.item} theirs={prompt.theirs} mine={prompt.mine[0]} />
       <div className="choices">
         <button className="button-primary" onClick={() => answer(false)}>
           {t.keepTheirs}
         </button>
         <button className="button-secondary" onClick={() => answer(true)}>
-          {t.recordMine}
+          {prompt.contradicts ? t.recordMine : t.addMine}
         </button>
       </div>
     </Dialog>

@@ -1,8 +1,11 @@
 import { Ellipsis } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
+import { namesOf } from '../details/explanation.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { Command, PlainCommand } from '../keyboard/commands.ts'
+import { timeOfClick } from '../state/display.ts'
+import { activeDispositions } from '../state/item.ts'
 import type { Snapshot } from '../state/state.ts'
 
 interface Props {
@@ -31,7 +34,7 @@ export function DecisionBar({ classes, isBrief, onToggleBrief, onCommand }: Prop
       className={`key-button ${classes ? 'minor' : tone}`}
       title={label}
       disabled={isDisabled(type)}
-      onClick={(event) => onCommand({ type }, event.timeStamp)}
+      onClick={(event) => onCommand({ type }, timeOfClick(event))}
     >
       <kbd>{key}</kbd>
       <span className="key-name">
@@ -84,13 +87,26 @@ export function NoticeLine() {
   )
 }
 
-function noticeText({ notice, note, scanned, bulkProgress }: Snapshot, t: Texts): string {
+/** More names would cover the screen. The other skipped parts are still in the list. */
+const maxSkippedNames = 10
+
+function noticeText(snapshot: Snapshot, t: Texts): string {
+  const { notice, note, scanned, leftItem } = snapshot
+  const { recorded, skipped } = snapshot.bulkProgress
   switch (notice) {
     case undefined:
       return note && `${t.note}: ${note}`
-    case 'bulkDone':
+    case 'bulkDone': {
+      const more = skipped.length > maxSkippedNames ? ['…'] : []
+      const names = [...skipped.slice(0, maxSkippedNames), ...more].join(', ')
+      return t.bulkDone(recorded, skipped.length, names)
+    }
     case 'bulkUndone':
-      return t[notice](bulkProgress.recorded, bulkProgress.skipped)
+      return t.bulkUndone(recorded)
+    case 'finishedMeanwhile': {
+      const names = namesOf(leftItem!, activeDispositions(leftItem!.dispositions))
+      return t.finishedMeanwhile(leftItem!.result.frame?.serial ?? '', names)
+    }
     case 'unknownSerial':
     case 'noSimilarSerial':
     case 'scanFailed':

@@ -3,7 +3,7 @@ import { LayoutGrid, ListFilter, ScanBarcode, X } from 'lucide-react'
 import { useEffect, useState, type FormEvent, type KeyboardEvent } from 'react'
 import { useApp, type AppContextValue } from '../app/context.ts'
 import { filterNames, href, navigate, type Filter, type Params } from '../app/route.ts'
-import { formatDateTime } from '../i18n/index.ts'
+import { formatDateTime, fromLocalTime } from '../i18n/time.ts'
 import {
   hasLocalFilter,
   listNames,
@@ -132,17 +132,19 @@ function FilterChips() {
         title={t.remove(t[name])}
         href={linkWithout}
       >
-        {t[name]} <b>{formatFilterValue(name, value, app) || value}</b>
+        {t[name]} <b>{formatFilterValue(name, value, app)}</b>
         <X size={15} />
       </a>
     )
   })
 }
 
-function formatFilterValue(name: keyof Filter, value: string, { t }: AppContextValue): string {
-  if (name === 'from' || name === 'to') return formatDateTime(value)
-  if (name === 'decision') return t.decisions[value as DecisionFilter]
+/** A filter's value in the page's words. A value that the page does not know stays as it is. */
+export function formatFilterValue(name: keyof Filter, value: string, { t }: AppContextValue) {
+  if (name === 'from' || name === 'to') return formatDateTime(fromLocalTime(value)) || value
+  if (name === 'decision') return t.decisions[value as DecisionFilter] ?? value
+  if (name === 'challengeParts' && value === 'none') return t.leftOut
   if (name !== 'verdict') return value
   const verdicts = filterVerdicts.filter((verdict) => value.toUpperCase().includes(verdict))
-  return verdicts.map((verdict) => t.verdicts[verdict]).join(', ')
+  return verdicts.map((verdict) => t.verdicts[verdict]).join(', ') || value
 }

@@ -36,6 +36,12 @@ const MemoDetailsPanel = memo(DetailsPanel)
 
 const zoomStep = 1.4
 
+/** Whether the search for an item may begin with a character. People type a serial, or its last digits. */
+function isFoundBy({ result }: ReviewItem, character: string): boolean {
+  const serial = result.frame?.serial.toLowerCase()
+  return !!serial && (/\d/.test(character) || serial.startsWith(character.toLowerCase()))
+}
+
 /** A list of results, one at a time or as a grid. Keys decide only while it is mounted. */
 export function ReviewView() {
   const { store, snapshot, canDecide } = useApp()
@@ -161,7 +167,8 @@ export function ReviewView() {
   const endFlicker = () => setFlicker(false)
   useKeyboard({
     onCommand: runCommand,
-    onScan: searchSerial,
+    onScan: (code, typed) => void (typed ? searchTyped(code) : searchSerial(code)),
+    mayBeginSerial: (character) => snapshot.queue.items.some((it) => isFoundBy(it, character)),
     onEscape: stopDrawing,
     onSpaceReleased: endFlicker,
     onKeysIgnored: () => store.showNotice('tooFast'),

@@ -1,6 +1,7 @@
 import { useState } from 'react'
 import { classExampleURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
+import { timeOfClick } from '../state/display.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { noClass, type Keyed } from '../state/sortChoices.ts'
 import { QueuedImage } from '../ui/QueuedImage.tsx'
@@ -37,7 +38,7 @@ export function SortBar({ item, defect, choices, onGive }: Props) {
         <button
           key={`${item.id} ${defect.tool} ${it.number}`}
           className={`key-button ${it.passes ? 'good' : 'bad'}`}
-          onClick={(event) => onGive(it, event.timeStamp)}
+          onClick={(event) => onGive(it, timeOfClick(event))}
         >
           {it.key && <kbd>{it.key}</kbd>}
           {it !== noneOfThese && (

@@ -1,5 +1,6 @@
 // What a station's operator sees from three metres.
 import { Maximize, X } from 'lucide-react'
+import { AlarmBar } from '../alarms/AlarmBar.tsx'
 import { previewURL } from '../api/images.ts'
 import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
@@ -16,11 +17,13 @@ import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
 import { formatCount, partCount } from '../line/format.ts'
 import { describeProblem } from '../problems/sentence.ts'
 import { asDecided } from '../state/decided.ts'
-import { parseVerdict, toReviewItem } from '../state/item.ts'
+import { parseVerdict, toReviewItem, type CalledDefect } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
+import { PlantZone } from '../ui/PlantZone.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
-import type { LastPart, Recipe, Result } from '../wire.gen.ts'
+import type { Identity, LastPart, Recipe, Result } from '../wire.gen.ts'
 import { rankValues, RunValues } from './RunValues.tsx'
 import './style.css'
 
@@ -52,7 +55,17 @@ function stateOf(part: LastPart | undefined, isLoading: boolean) {
   if (!part) return isLoading ? 'idle' : 'fault'
   if (part.ok) return 'pass'
   if (part.fault) return 'fault'
-  return ['SETUP', 'NOT_INSPECTED'].includes(part.problem?.code ?? '') ? 'idle' : 'fail'
+  return ['SETUP', 'NOT_INSPECTED', 'NO_CALLS'].includes(part.problem?.code ?? '') ? 'idle' : 'fail'
+}
+
+/** Groups the defects that differ only in their place and their score. The order stays. */
+function groupAlike(defects: CalledDefect[]): CalledDefect[][] {
+  const groups = new Map<string, CalledDefect[]>()
+  for (const defect of defects) {
+    const key = [kindOf(defect), defect.region, defect.count?.class].join()
+    groups.set(key, [...(groups.get(key) ?? []), defect])
+  }
+  return [...groups.values()]
 }
 
 async function loadLastPart(query: Place) {
@@ -76,14 +89,15 @@ async function loadShift(place: Place) {
       ...place,
       from,
       verdict: ['FAIL', 'REVIEW', 'UNDETERMINED'],
-      page_size: 2 * shownRejects,
+      products: true,
+      page_size: shownRejects,
     },
   })
-  return { total, rejects: results.filter(({ master }) => !master).slice(0, shownRejects) }
+  return { total, rejects: results }
 }
 
-/** The page at "#run/LINE/STATION". It has no bars, so that it can fill a display. */
-export function RunPage({ route }: { route: Route }) {
+/** The page at "#run/LINE/STATION". Its only bar is that of the station's alarms, so that it can fill a display. */
+export function RunPage({ route, identity: user }: { route: Route; identity: Identity }) {
   const { t } = useApp()
   const [line, ...rest] = route.path.split('/')
   const station = rest.join('/')
@@ -91,6 +105,7 @@ export function RunPage({ route }: { route: Route }) {
     <main className="run-page">
       <div className="run-title">
         <h1>{`${line} / ${station}`}</h1>
+        <PlantZone />
         <button
           className="tool-button"
           title={t.run.fullScreen}
@@ -107,6 +122,9 @@ export function RunPage({ route }: { route: Route }) {
         >
           <X />
         </a>
+      </div>
+      <div className="banner" role="alert">
+        <AlarmBar identity={user} only={{ line, station }} />
       </div>
       <RunScreen key={route.path} {...{ line, station }} />
     </main>
@@ -132,9 +150,13 @@ export function RunScreen(place: Place) {
   const explain = (result: Result, isBrief = false) => {
     const item = toReviewItem(result)
     const cause = causeOf(result)
-    const defects = asDecided(item).defects.slice(0, isBrief ? 1 : shownDefects)
-    if (defects.length > 0 && !(cause && item.verdict === 'UNDETERMINED')) {
-      return distinct(defects.map((defect) => defectText(item, defect)))
+    const groups = groupAlike(asDecided(item).defects).slice(0, isBrief ? 1 : shownDefects)
+    if (groups.length > 0 && !(cause && item.verdict === 'UNDETERMINED')) {
+      const describe = ([first, ...others]: CalledDefect[]) =>
+        others.length > 0 && !isBrief
+          ? t.run.andMore(defectText(item, first), others.length)
+          : defectText(item, first)
+      return distinct(groups.map(describe))
     }
     if (!cause) return item.verdict === 'REVIEW' ? t.lists.held : explainClean(item, t)
     return isBrief ? causeLabel(cause, t) : describeCause(cause, t, language)
@@ -227,6 +249,9 @@ function Reject({ result, reason }: { result: Result; reason: string }) {
       <a href={href('results', { id: result.id })} title={reason}>
         <Thumbnail item={item} box={item.defects[0]?.box} width={256} />
         <b>{reason}</b>
+        <span className="run-serial" translate="no">
+          {result.frame?.serial}
+        </span>
         <span>{formatTime(result.received!, language)}</span>
       </a>
     </li>

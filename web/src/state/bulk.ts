@@ -4,34 +4,42 @@ import type { Reply, Transition } from './events.ts'
 import { startFeed } from './feed.ts'
 import { pushStep, removeStep } from './history.ts'
 import { openList } from './selection.ts'
-import type { Notice } from './state.ts'
+import type { BulkProgress, Notice } from './state.ts'
 
 const notFoundStatus = 404
 
-export function onBulkStarted(tx: Transition, decisionID: string): void {
-  const { state } = tx
-  // The step comes first, so that a decision that breaks off can be undone.
+function pushBulkStep(tx: Transition, decisionID: string): void {
+  const { operator, bulk } = tx.state
   pushStep(tx, {
     decisionID,
-    operator: state.operator,
+    operator,
     bulk: true,
+    finished: bulk.progress.recorded,
     resultID: '',
     defectIndex: 0,
     dispositionIDs: [],
   })
-  state.bulk.progress = { recorded: 0, skipped: 0 }
-  state.notice = undefined
+}
+
+export function onBulkStarted(tx: Transition, decisionID: string): void {
+  tx.state.bulk.progress = { recorded: 0, skipped: [] }
+  // The step comes first, so that a decision that breaks off can be undone.
+  pushBulkStep(tx, decisionID)
+  tx.state.notice = undefined
   begin(tx)
 }
 
 export function onBulkChunkRecorded(
-  { state: { bulk } }: Transition,
-  outcome: BulkDecisionResponse,
+  tx: Transition,
+  decisionID: string,
+  outcome: BulkProgress,
 ): void {
+  const { bulk } = tx.state
   bulk.progress = {
     recorded: bulk.progress.recorded + outcome.recorded,
-    skipped: bulk.progress.skipped + outcome.skipped.length,
+    skipped: [...bulk.progress.skipped, ...outcome.skipped],
   }
+  pushBulkStep(tx, decisionID)
 }
 
 export function onBulkEnded(tx: Transition, ok: boolean): void {
@@ -42,7 +50,7 @@ export function onBulkEnded(tx: Transition, ok: boolean): void {
 export function startBulkUndo(tx: Transition, decisionID: string): void {
   const { state } = tx
   if (state.bulk.running) {
-    state.notice = 'outboxFull'
+    state.notice = 'bulkRunning'
     return
   }
   state.notice = 'bulkUndoing'
@@ -63,7 +71,7 @@ export function onBulkWithdrawn(
     return
   }
   removeStep(tx, decisionID)
-  tx.state.bulk.progress = { recorded: reply.ok ? reply.value.recorded : 0, skipped: 0 }
+  tx.state.bulk.progress = { recorded: reply.ok ? reply.value.recorded : 0, skipped: [] }
   finish(tx, 'bulkUndone')
 }
 

@@ -15,8 +15,8 @@ export function syncClaims(tx: Transition): void {
   const { state, effects } = tx
   const { claims, operator } = state
   const item = selectedItem(state)
-  const isReviewed =
-    state.attended && item && (state.selection.automatic || needsReview(state, item))
+  const { automatic, resumed } = state.selection
+  const isReviewed = state.attended && item && (automatic || resumed || needsReview(state, item))
   const wantedID = isReviewed ? item.id : ''
 
   const own = new Map(claims.own)

@@ -20,6 +20,7 @@ import { findItem } from './queue.ts'
 import { advance, selectDefect, selectItem } from './selection.ts'
 import {
   decisionsOf,
+  finishedByOthers,
   isRefused,
   needsReview,
   ownDecisions,
@@ -63,9 +64,11 @@ export function onDecisionMade(
     kind,
     comment: state.note,
   }))
-  const theirs = findOverruled(item, state.operator, mine)
+  const overruled = findOverruled(item, state.operator, mine)
+  const contradicts = overruled.length > 0
+  const theirs = contradicts ? overruled : state.snapshot.finishedByOthers
   if (theirs.length === 0) return commitDecision(tx, decisionID, item, mine)
-  state.overrulePrompt = { decisionID, item, mine, theirs }
+  state.overrulePrompt = { decisionID, item, mine, theirs, contradicts }
   state.notice = undefined
 }
 
@@ -95,7 +98,9 @@ function checkDecision(
 export function onOverruleAnswered(tx: Transition, confirmed: boolean): void {
   const prompt = tx.state.overrulePrompt
   tx.state.overrulePrompt = undefined
-  if (confirmed && prompt) commitDecision(tx, prompt.decisionID, prompt.item, prompt.mine)
+  if (!prompt) return
+  if (confirmed) commitDecision(tx, prompt.decisionID, prompt.item, prompt.mine)
+  else if (finishedByOthers(tx.state).length > 0) advance(tx, prompt.item.id)
 }
 
 /** Puts a decision into the outbox and the undo history, and goes on to what is undecided next. */
@@ -107,6 +112,7 @@ function commitDecision(
 ): void {
   const { state } = tx
   const { defectIndex } = state.selection
+  const wasOpen = needsReview(state, item)
   const accepted = submit(tx, {
     id: decisionID,
     resultID: item.id,
@@ -124,6 +130,7 @@ function commitDecision(
     resultID: item.id,
     defectIndex,
     dispositionIDs,
+    finished: Number(wasOpen && !needsReview(state, item)),
   })
 
   const { kind } = dispositions[0]
@@ -163,15 +170,17 @@ export function discardDecision(tx: Transition, decisionID: string): void {
   removeDecision(tx, decisionID)
 }
 
-/** Discards the stale decisions on an item, and shows it as it is now, at the defect that was meant. */
+/** Takes the stale decisions on an item out of the outbox, and shows it as it is now, at the defect that was meant. */
 export function onStaleDecisionDismissed(
   tx: Transition,
-  { resultID, dispositions }: PendingDecision,
+  { resultID, dispositions, recorded }: PendingDecision,
 ): void {
   for (const decision of staleDecisions(tx.state)) {
-    if (decision.resultID === resultID) discardDecision(tx, decision.id)
+    if (decision.resultID !== resultID) continue
+    if (decision.recorded) removeDecision(tx, decision.id)
+    else discardDecision(tx, decision.id)
   }
-  tx.state.note = dispositions[0].comment
+  if (!recorded) tx.state.note = dispositions[0].comment
   selectItem(tx, resultID)
   const item = selectedItem(tx.state)
   if (item) selectDefect(tx, indexOfDefect(item, dispositions[0]))

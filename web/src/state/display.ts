@@ -7,6 +7,10 @@ import type { DispositionKind, ReviewItem } from './item.ts'
  */
 export const minViewingTime = 300
 
+/** When a click counts as made. The second click of a double click was meant for the previous image, however late. */
+export const timeOfClick = ({ detail, timeStamp }: { detail: number; timeStamp: number }) =>
+  detail > 1 ? -Infinity : timeStamp
+
 /** missing: the page explains why there is no image, and asks to look at the part itself. */
 export type ImageStatus = 'loading' | 'drawn' | 'missing'
 

@@ -11,7 +11,14 @@ import type {
 import type { Display } from './display.ts'
 import type { DispositionKind } from './item.ts'
 import type { Scope } from './lists.ts'
-import type { Notice, PendingDecision, State, UndoHistory, UndoStep } from './state.ts'
+import type {
+  BulkProgress,
+  Notice,
+  PendingDecision,
+  State,
+  UndoHistory,
+  UndoStep,
+} from './state.ts'
 
 export type Failure =
   | { kind: 'refused'; status: number; message: string }
@@ -39,6 +46,7 @@ export interface Delivery {
 /** What the person at the screen did. decisionID is random, and at is a key's time by performance.now(). */
 type UserEvent =
   | { type: 'operatorChanged'; name: string }
+  | { type: 'viewerChanged'; viewer: string }
   | { type: 'attendanceChanged'; attended: boolean }
   | { type: 'listOpened'; scope: Scope }
   | { type: 'listClosed' }
@@ -85,7 +93,7 @@ type ResponseEvent =
   | { type: 'serialLoaded'; serial: string; reply: Reply<Result[]> }
   | { type: 'claimAnswered'; id: string; token: number; reply: Reply<ClaimResponse> }
   | { type: 'decisionSent'; decision: PendingDecision; reply: Reply<Delivery> }
-  | { type: 'bulkChunkRecorded'; outcome: BulkDecisionResponse }
+  | { type: 'bulkChunkRecorded'; decisionID: string; outcome: BulkProgress }
   | { type: 'bulkEnded'; ok: boolean }
   | { type: 'bulkWithdrawn'; decisionID: string; reply: Reply<BulkDecisionResponse> }
   | { type: 'recipeCacheChanged' }

@@ -391,6 +391,10 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
 export const operatorOf = (item: ReviewItem, disposition: Disposition) =>
   item.result.dispositions.find((d) => d.id === disposition.id)?.operator
 
+/** The active dispositions of everybody but this operator. */
+export const othersDispositions = (item: ReviewItem, operator: string) =>
+  activeDispositions(item.dispositions).filter((it) => operatorOf(item, it) !== operator)
+
 /** The active dispositions of other people that an operator's new ones would overrule. */
 export function findOverruled(
   item: ReviewItem,
@@ -410,9 +414,8 @@ export function findOverruled(
     if (kinds.includes('judged_good')) return true
     return mine.kind === 'inconclusive' && theirs.kind === 'judged_bad'
   }
-  return activeDispositions(item.dispositions).filter(
-    (theirs) =>
-      operatorOf(item, theirs) !== operator && added.some((mine) => contradicts(mine, theirs)),
+  return othersDispositions(item, operator).filter((theirs) =>
+    added.some((mine) => contradicts(mine, theirs)),
   )
 }
 
@@ -422,5 +425,9 @@ export function fingerprint(result: wire.Result, pending: Disposition[] = []): s
   const { frame, judgements, announced } = result
   return JSON.stringify([frame?.serial, judgements.length, announced.length, ...dispositionIDs])
 }
+
+/** Whether the state with this fingerprint had a disposition. */
+export const hadDisposition = (seen: string, id: string) =>
+  (JSON.parse(seen) as unknown[]).includes(id)
 
 export const isMismatch = (defect?: { class: string }) => defect?.class === 'code_mismatch'

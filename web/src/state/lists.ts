@@ -66,7 +66,10 @@ export const hasLocalFilter = (filter: Filter) =>
     parseKind(filter.class).region
   )
 
-/** Applies the criteria that the node cannot. Class, area and decision must match on the same defect. */
+/**
+ * Applies the criteria that the node's lists lack. Class, area and decision must match on the same defect.
+ * Mirrors export.selection.
+ */
 export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
   const { frame } = item.result
   if (filter.view && filter.view !== frame?.view) return false
@@ -100,11 +103,19 @@ function findingsOf(item: ReviewItem): Finding[] {
   const overriddenUpTo = whole?.kind === 'judged_good' ? dispositions.indexOf(whole) : -1
   const counts = (d: Disposition) => dispositions.indexOf(d) > overriddenUpTo
 
-  const called = item.defects.map((defect, index) => {
-    const own = defects[index]
-    if (!own || !counts(own)) return { ...defect, decision: impliedDecision(whole) }
-    return { ...defect, class: own.class || defect.class, decision: own.kind }
-  })
+  // One entry of the item may stand for all defects of an object, which the statistics count one by one.
+  const called = item.defects.flatMap(({ refs }, index) =>
+    refs.flatMap(({ judgement, defectId }): Finding | [] => {
+      const { role, defects: all } = item.result.judgements[judgement]
+      const defect = all.find(({ id }) => id === defectId)!
+      const own = defects[index]
+      if (own && counts(own)) {
+        const named = own.kind === 'real' && own.class
+        return { ...defect, class: named || defect.class, decision: own.kind }
+      }
+      return role === 'ROLE_REJUDGE' ? [] : { ...defect, decision: impliedDecision(whole) }
+    }),
+  )
   return [...called, ...missed.filter(counts).map((d) => ({ ...d, decision: 'escape' }))]
 }
 

@@ -3,7 +3,7 @@
 import type { Result } from '../wire.gen.ts'
 import type { Delivery, Reply, Transition } from './events.ts'
 import { putResult, reloadResult, updateResult } from './feed.ts'
-import { fingerprint } from './item.ts'
+import { fingerprint, hadDisposition } from './item.ts'
 import { isRefused, ownDecisions, staleDecisions, unsentDecisions } from './selectors.ts'
 import type { PendingDecision } from './state.ts'
 
@@ -67,6 +67,7 @@ export function onDecisionSent(
   if (reply.ok) {
     outbox.retryDelay = 0
     onDelivered(tx, decision, reply.value)
+    if (tx.state.notice === 'outboxFull') tx.state.notice = 'outboxFree'
   } else if (reply.failure.kind === 'refused') {
     replaceDecision(tx, { ...decision, refusal: reply.failure.message })
     // The image may have been deleted since it was shown, which the feed does not report.
@@ -87,6 +88,8 @@ export function onDecisionSent(
 function onDelivered(tx: Transition, decision: PendingDecision, { result, stale }: Delivery): void {
   if (stale) {
     markStale(tx, decision)
+  } else if (crossedAnother(decision, result) && !undoOf(tx, decision)) {
+    replaceDecision(tx, { ...decision, stale: true, recorded: true })
   } else {
     removeDecision(tx, decision.id)
     rebaseDecisions(tx, result)
@@ -96,6 +99,18 @@ function onDelivered(tx: Transition, decision: PendingDecision, { result, stale 
   if (staleDecisions(tx.state).some((d) => d.resultID === result.id)) putResult(tx.state, result)
   else updateResult(tx.state, result)
 }
+
+/** Whether the node has recorded a decision after another person's, which the operator had not seen. */
+function crossedAnother(decision: PendingDecision, { dispositions }: Result): boolean {
+  const { fingerprint: seen, operator } = decision
+  const index = dispositions.findIndex(({ id }) => id === decision.dispositions[0].id)
+  const earlier = dispositions.slice(0, Math.max(0, index))
+  return !!seen && earlier.some((it) => it.operator !== operator && !hadDisposition(seen, it.id))
+}
+
+/** The withdrawal of a decision, if it waits in the outbox. */
+const undoOf = ({ state }: Transition, { dispositions }: PendingDecision) =>
+  state.outbox.decisions.find((d) => d.dispositions[0].withdrawnId === dispositions[0].id)
 
 /** Gives the new revision to the decisions that were made on exactly this state, before it had a revision. */
 function rebaseDecisions(tx: Transition, result: Result): void {
@@ -108,9 +123,7 @@ function rebaseDecisions(tx: Transition, result: Result): void {
 }
 
 function markStale(tx: Transition, decision: PendingDecision): void {
-  const undo = tx.state.outbox.decisions.find(
-    (d) => d.dispositions[0].withdrawnId === decision.dispositions[0].id,
-  )
+  const undo = undoOf(tx, decision)
   if (!undo) return replaceDecision(tx, { ...decision, stale: true })
 
   // The operator has undone it already, so there is nothing to ask.

@@ -31,13 +31,14 @@ export function initialState(stored: StoredState, clock: Clock): State {
   // publish adds the snapshot.
   const state = {
     operator: '',
+    viewer: '',
     attended: false,
     feed: feed.createFeed(0, { list: 'queue', filter: {} }),
     selection: { id: '', defectIndex: 0, automatic: false },
     outbox: { decisions: stored.decisions, sending: false, retryDelay: 0 },
     claims: { clientID: stored.clientID, own: new Map(), denied: new Map() },
     history: stored.history,
-    bulk: { running: false, progress: { recorded: 0, skipped: 0 } },
+    bulk: { running: false, progress: { recorded: 0, skipped: [] } },
     scene: { id: 0, key: '' },
     note: '',
     scanned: '',
@@ -74,9 +75,10 @@ function handle(tx: Transition, event: ReviewEvent): void {
     // The person and the screen.
     case 'operatorChanged':
       return changeOperator(tx, event.name)
+    case 'viewerChanged':
+      return changeViewer(tx, event.viewer)
     case 'attendanceChanged':
-      state.attended = event.attended
-      return
+      return selection.onAttendanceChanged(tx, event.attended)
     case 'imageDisplayed':
       if (event.sceneID === state.scene.id) state.scene = { ...state.scene, display: event.display }
       return
@@ -170,7 +172,7 @@ function handle(tx: Transition, event: ReviewEvent): void {
     case 'bulkStarted':
       return bulk.onBulkStarted(tx, event.decisionID)
     case 'bulkChunkRecorded':
-      return bulk.onBulkChunkRecorded(tx, event.outcome)
+      return bulk.onBulkChunkRecorded(tx, event.decisionID, event.outcome)
     case 'bulkEnded':
       return bulk.onBulkEnded(tx, event.ok)
     case 'bulkWithdrawn':
@@ -188,4 +190,15 @@ function changeOperator(tx: Transition, name: string): void {
   state.note = ''
   state.overrulePrompt = undefined
   outbox.resendAll(tx)
+}
+
+/** Loads the list anew, because another account may have access to other lines. */
+function changeViewer(tx: Transition, viewer: string): void {
+  const { state } = tx
+  const previous = state.viewer
+  state.viewer = viewer
+  if (!previous || previous === viewer) return
+  state.scanned = ''
+  state.feed.status = { open: 0, held: 0, claims: [] }
+  selection.openList(tx, state.feed.scope)
 }

@@ -32,6 +32,7 @@ export function selectItem(
     id,
     defectIndex: options.defectIndex ?? firstDefectIndex(state, item),
     automatic: options.automatic ?? false,
+    wasOpen: needsReview(state, item),
   }
   // A notice on an empty screen was not about another item, so it stays.
   if (state.snapshot.current) state.notice = undefined
@@ -50,7 +51,10 @@ function firstDefectIndex(state: State, item: ReviewItem): number {
 
 export function selectDefect(tx: Transition, defectIndex: number): void {
   const item = selectedItem(tx.state)
-  if (item?.defects[defectIndex]) selectItem(tx, item.id, { defectIndex })
+  if (!item?.defects[defectIndex]) return
+  const { wasOpen } = tx.state.selection
+  selectItem(tx, item.id, { defectIndex })
+  tx.state.selection.wasOpen ||= wasOpen
 }
 
 export function stepDefect(tx: Transition, by: 1 | -1): void {
@@ -130,7 +134,17 @@ export function onArrivalsAccepted(tx: Transition): void {
   if (!current || !needsReview(state, current)) advance(tx, state.selection.id)
 }
 
-/** Moves on if the page chose an item that turns out to be claimed by somebody else, or decided. */
+/** An unattended item has no claim, so a colleague may take it. The answer to its next claim tells. */
+export function onAttendanceChanged({ state }: Transition, attended: boolean): void {
+  const { selection, feed } = state
+  if (!attended) selection.resumed = selection.wasOpen && feed.scope.list !== 'results'
+  state.attended = attended
+}
+
+/**
+ * Moves on if the page chose an item that turns out to be claimed by somebody else, or decided. It also moves on, and
+ * says why, if an item was finished while the operator was away.
+ */
 export function onClaimAnswered(
   tx: Transition,
   id: string,
@@ -147,8 +161,15 @@ export function onClaimAnswered(
   }
 
   const item = selectedItem(state)
-  if (answer !== 'first' || item?.id !== id || !state.selection.automatic) return
-  if (!granted || !needsReview(state, item)) advance(tx, id)
+  if (answer !== 'first' || item?.id !== id) return
+  const { automatic, resumed } = state.selection
+  const isFinished = !needsReview(state, item)
+  state.selection.resumed = false
+  if (isFinished ? automatic || resumed : automatic && !granted) advance(tx, id)
+  if (isFinished && resumed) {
+    state.notice = 'finishedMeanwhile'
+    state.leftItem = item
+  }
 }
 
 /** Opens a serial's newest undecided result, else its newest. Without the node, the loaded list is searched. */

@@ -1,5 +1,11 @@
 // Values derived from the state.
-import { summarizeDecisions, type Decisions, type Disposition, type ReviewItem } from './item.ts'
+import {
+  othersDispositions,
+  summarizeDecisions,
+  type Decisions,
+  type Disposition,
+  type ReviewItem,
+} from './item.ts'
 import { needsReviewIn } from './lists.ts'
 import { findItem } from './queue.ts'
 import type { PendingDecision, State } from './state.ts'
@@ -40,3 +46,10 @@ export function decisionsOf(state: State, item: ReviewItem): Decisions {
 /** Whether an item is work to do in the open list. */
 export const needsReview = (state: State, item: ReviewItem) =>
   needsReviewIn(state.feed.scope.list, decisionsOf(state, item))
+
+/** The dispositions with which other people have finished the selected item since it was opened. */
+export function finishedByOthers(state: State): Disposition[] {
+  const item = selectedItem(state)
+  if (!item || !state.selection.wasOpen || needsReview(state, item)) return []
+  return othersDispositions(item, state.operator)
+}

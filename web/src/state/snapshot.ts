@@ -1,8 +1,10 @@
 // Derives what components render from the state.
 import { resolveOthersClaims, syncClaims } from './claims.ts'
 import type { Transition } from './events.ts'
+import { decidedCount } from './history.ts'
 import type { ListName } from './lists.ts'
 import {
+  finishedByOthers,
   isRefused,
   needsReview,
   ownDecisions,
@@ -20,7 +22,7 @@ export function publish(tx: Transition): void {
 
   const { feed, selection, operator } = state
   const othersDecisions = state.outbox.decisions.filter(
-    (decision) => decision.operator !== operator,
+    (decision) => decision.operator !== operator && !decision.recorded,
   )
   state.snapshot = {
     scope: feed.scope,
@@ -37,6 +39,8 @@ export function publish(tx: Transition): void {
     unreachableSince: feed.unreachableSince,
     readiness: feed.readiness,
     notice: state.notice,
+    leftItem: state.leftItem,
+    finishedByOthers: finishedByOthers(state),
     note: state.note,
     scanned: state.scanned,
     sceneID: state.scene.id,
@@ -46,7 +50,7 @@ export function publish(tx: Transition): void {
     refusedDecisions: ownDecisions(state).filter(isRefused),
     othersDecisions: operator ? othersDecisions : [],
     unsentCount: unsentDecisions(state).length,
-    decidedCount: state.history.decidedCount,
+    decidedCount: decidedCount(state),
     now: clock.wall,
   }
 }
@@ -58,16 +62,16 @@ function updateScene(state: State): void {
     item?.id,
     state.selection.defectIndex,
     item?.result.judgements.length,
-    state.history.decidedCount,
+    state.history.steps.at(-1)?.decisionID,
     !state.overrulePrompt,
   ].join()
   if (key !== state.scene.key) state.scene = { id: state.scene.id + 1, key }
 }
 
-/** Until its claim is answered, an item that the page chose may be somebody else's. */
+/** Until its claim is answered, an item that the page chose, or that was left alone, may be somebody else's. */
 function awaitsClaim({ selection, feed, claims }: State): boolean {
   return (
-    selection.automatic &&
+    (selection.automatic || !!selection.resumed) &&
     !feed.unreachableSince &&
     claims.own.get(selection.id)?.answered === false
   )

@@ -8,6 +8,8 @@ import type { Queue } from './queue.ts'
 export interface State {
   /** Who decides. Empty while nobody is logged in. */
   operator: string
+  /** Identifies the account and its lines, for which the feed was loaded. Empty until the node has said who it is. */
+  viewer: string
   /** Somebody who may decide can see the selected item. Only then is it claimed. */
   attended: boolean
   feed: Feed
@@ -18,6 +20,8 @@ export interface State {
   bulk: Bulk
   scene: Scene
   notice?: Notice
+  /** What the notice finishedMeanwhile is about. */
+  leftItem?: ReviewItem
   /** The comment for the next decision. */
   note: string
   /** The last serial that was scanned or typed. */
@@ -71,6 +75,10 @@ export interface Selection {
   defectIndex: number
   /** The page chose the item, so it may move on if somebody else has claimed it. */
   automatic: boolean
+  /** The item needed review when it was opened. If it no longer does, somebody else has finished it. */
+  wasOpen?: boolean
+  /** The operator has come back to the item from another view or tab, and may not know what became of it. */
+  resumed?: boolean
   /** The result that a link names, until it has arrived. Nothing else opens in its place. */
   link?: { id: string; fetching?: boolean; error?: string }
 }
@@ -89,6 +97,8 @@ export interface PendingDecision {
   fingerprint?: string
   /** The result has changed since, so the operator is asked again. */
   stale?: boolean
+  /** The node has recorded it although it is stale, because it stops the part. */
+  recorded?: boolean
   /** Why the node refused it. A person must send it again or discard it. */
   refusal?: string
 }
@@ -117,11 +127,14 @@ export interface UndoStep {
   defectIndex: number
   dispositionIDs: string[]
   bulk?: boolean
+  /** How many parts it has taken off the list. */
+  finished?: number
 }
 
 export interface UndoHistory {
   steps: UndoStep[]
-  decidedCount: number
+  /** How many parts the author of the last step has finished. It includes the steps that are too old to undo. */
+  decided?: { operator: string; parts: number }
 }
 
 export interface Bulk {
@@ -129,7 +142,13 @@ export interface Bulk {
   /** The token of the feed that is paused meanwhile. */
   pausedFeed?: number
   /** Of the last bulk decision, or of its undo. */
-  progress: { recorded: number; skipped: number }
+  progress: BulkProgress
+}
+
+export interface BulkProgress {
+  recorded: number
+  /** The names by which a person knows the skipped results. */
+  skipped: string[]
 }
 
 /** What the operator has to look at before a key counts. */
@@ -140,17 +159,24 @@ export interface Scene {
   display?: Display
 }
 
-/** A decision that contradicts another person's and awaits confirmation. item is the state that was shown. */
+/**
+ * A decision that awaits confirmation, because it contradicts another person's, or because another person has finished
+ * the item meanwhile. item is the state that was shown.
+ */
 export interface OverrulePrompt {
   decisionID: string
   item: ReviewItem
   mine: Disposition[]
   theirs: Disposition[]
+  contradicts: boolean
 }
 
 /** Each notice is also the key of its text. */
 export type Notice =
   | 'outboxFull'
+  | 'outboxFree'
+  | 'bulkRunning'
+  | 'finishedMeanwhile'
   | 'noCalledDefect'
   | 'nothingToUndo'
   | 'operatorRequired'
@@ -188,13 +214,16 @@ export interface Snapshot {
   heldCount: number
   /** By result id: the other person who has claimed it. */
   claimedByOthers: ReadonlyMap<string, string>
-  bulkProgress: Bulk['progress']
+  bulkProgress: BulkProgress
   connectionCount: number
   error?: string
   loading: boolean
   unreachableSince?: number
   readiness?: Readiness
   notice?: Notice
+  leftItem?: ReviewItem
+  /** The decisions with which other people have finished the current item since it was opened. */
+  finishedByOthers: Disposition[]
   note: string
   scanned: string
   sceneID: number
@@ -206,6 +235,7 @@ export interface Snapshot {
   /** Unsent decisions of people who are not logged in. */
   othersDecisions: PendingDecision[]
   unsentCount: number
+  /** Parts that the operator has finished in this tab. */
   decidedCount: number
   /** Milliseconds since 1970. */
   now: number

@@ -23,7 +23,7 @@ export class BrowserStorage {
     return {
       clientID,
       decisions: this.loadDecisions(),
-      history: stored ?? { steps: [], decidedCount: 0 },
+      history: stored ?? { steps: [] },
     }
   }
 

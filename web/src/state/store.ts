@@ -102,14 +102,17 @@ export class ReviewStore {
     kind: BulkKind,
     comment: string,
     targets: BulkTarget[],
+    nameOf = (id: string) => id,
   ): Promise<void> {
     const { operator } = this.state
     this.dispatch({ type: 'bulkStarted', decisionID })
     try {
       for (let i = 0; i < targets.length; i += bulkChunkSize) {
         const results = targets.slice(i, i + bulkChunkSize)
-        const outcome = await this.api.decideBulk(decisionID, { operator, kind, comment, results })
-        this.dispatch({ type: 'bulkChunkRecorded', outcome })
+        const decision = { operator, kind, comment, results }
+        const { recorded, skipped } = await this.api.decideBulk(decisionID, decision)
+        const outcome = { recorded, skipped: skipped.map(nameOf) }
+        this.dispatch({ type: 'bulkChunkRecorded', decisionID, outcome })
       }
     } catch (error) {
       this.dispatch({ type: 'bulkEnded', ok: false })

@@ -26,6 +26,14 @@ export function Dialog({ title, className, persistent, children, onClose }: Prop
     }
   }, [])
 
+  // The second click of the double click that has opened the dialog must not answer it.
+  const wasClicked = useRef(false)
+  const ignoreLeftoverClick = (event: MouseEvent) => {
+    wasClicked.current ||= event.detail <= 1
+    if (wasClicked.current) return
+    event.preventDefault()
+    event.stopPropagation()
+  }
   const closeOnBackdrop = (event: MouseEvent) => {
     if (!persistent && event.target === ref.current) onClose()
   }
@@ -36,6 +44,7 @@ export function Dialog({ title, className, persistent, children, onClose }: Prop
       className={className}
       aria-label={title}
       onClose={({ target }) => target === ref.current && !ref.current.open && onClose()} // React passes on that of a dialog within
+      onClickCapture={ignoreLeftoverClick}
       onClick={closeOnBackdrop}
     >
       <div className="dialog-body">

@@ -8,6 +8,12 @@ export function useLatest<T>(value: T): RefObject<T> {
   return ref
 }
 
+/** Call it before a repeated request, because a tab that nobody sees must not keep its session alive. */
+export async function untilVisible(): Promise<void> {
+  if (!document.hidden) return
+  await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }))
+}
+
 /** Calls load now, after each interval (milliseconds), and when key changes. A failure keeps the last value. */
 export function usePolled<T>(
   load: () => Promise<T>,

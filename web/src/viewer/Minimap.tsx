@@ -27,7 +27,8 @@ export function Minimap({ item, defectIndex, viewport }: Props) {
   const hasImage = imageSize.width > 1 && item.result.image?.state === 'IMAGE_STATE_KEPT'
   if (!hasImage || !isZoomed(viewport)) return null
 
-  const scale = Math.min(maxSide, paneSize.width / 3) / Math.max(imageSize.width, imageSize.height)
+  const side = Math.min(maxSide, paneSize.width / 3, paneSize.height / 3)
+  const scale = side / Math.max(imageSize.width, imageSize.height)
   const panTo = (event: MouseEvent<HTMLButtonElement>) => {
     const { left, top } = event.currentTarget.getBoundingClientRect()
     viewport.centerOn({ x: (event.clientX - left) / scale, y: (event.clientY - top) / scale })

@@ -1,6 +1,8 @@
 import { useApp } from '../../app/context.ts'
 import { formatDateTime, languageTag } from '../../i18n/index.ts'
 
+export { fromLocalTime } from '../../i18n/time.ts'
+
 const byteUnits = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
 /** A size in the largest binary unit that fits. 64-bit integers arrive as strings. */
@@ -13,10 +15,6 @@ export function formatBytes(bytes: string | number): string {
 
 /** A duration such as "1.5s", or an absent one. */
 export const secondsOf = (duration?: string | null) => parseFloat(duration ?? '0')
-
-/** The value of an input of type datetime-local, in RFC 3339. Empty if it is no time. */
-export const fromLocalTime = (value = '') =>
-  Number.isNaN(Date.parse(value)) ? '' : new Date(value).toISOString()
 
 export function useFormats() {
   const { language } = useApp()

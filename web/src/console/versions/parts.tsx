@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { gateErrorOf } from '../../api/http.ts'
 import { call, pageURL, type ApiURL } from '../../api/routes.ts'
 import { formatDateTime } from '../../i18n/index.ts'
+import { fromLocalTime, toLocalTime } from '../../i18n/time.ts'
 import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -122,12 +123,10 @@ export const lastShift = () => framesSince(Date.now() - shiftLength)
 
 /** The form has only minutes, so the time is rounded down. */
 export function framesSince(time: number): Frames {
-  const start = new Date(time)
-  start.setMinutes(start.getMinutes() - start.getTimezoneOffset())
-  return { from: start.toISOString().slice(0, 16), to: '', lot: '', line: '', station: '' }
+  return { from: toLocalTime(time).slice(0, 16), to: '', lot: '', line: '', station: '' }
 }
 
-const toInstant = (local: string) => (local ? new Date(local).toISOString() : null)
+const toInstant = (local: string) => fromLocalTime(local) || null
 
 export const toFilter = (frames: Frames) => ({
   ...frames,
