@@ -22,6 +22,9 @@ RUN groupadd --gid 10001 assay \
 ARG CUDA=no
 ARG PIP_INDEX_URL
 RUN if [ "$CUDA" = yes ]; then assayd runtime install cuda; fi
+# yes adds 160 MB, and lets the node run the variants that `assay models optimize` makes.
+ARG OPENVINO=no
+RUN if [ "$OPENVINO" = yes ]; then assayd runtime install openvino; fi
 
 USER 10001:10001
 ENV ASSAYD_LISTEN__GRPC=0.0.0.0:7070 ASSAYD_LISTEN__HTTP=0.0.0.0:7071

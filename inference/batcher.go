@@ -68,6 +68,8 @@ type TaskOptions struct {
 
 	editor *editorLane // editor is nil unless the task belongs to a trial in the recipe editor.
 	model  string      // model is the name of the task's model in the metrics, or "" if the task has no model.
+	// rescuer is set if a standby takes over when the task's run fails.
+	rescuer *dispatcher
 }
 
 func (o TaskOptions) yields() bool { return schedule.Yields(o.Priority, o.Deadline) }

@@ -1,6 +1,7 @@
 package inference
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ type DeviceConfig struct {
 	// List contains the devices in order of preference. A device whose Problem is set is reported as unusable. If the
 	// CPU is not listed, it is used only as a fallback when no listed device can run a model.
 	List []inspection.Device
+	// CPU describes the processor, whether or not List contains it. The default is a processor without OpenVINO.
+	CPU inspection.Device
 	// Auto benchmarks each model on each device and prefers the fastest device, regardless of the order of List.
 	Auto bool
 	// RunTimeout is how long a model may run on a GPU before the GPU counts as hung. Slow models get longer; see
@@ -47,11 +50,13 @@ const (
 // docs/adr/0057.
 type device struct {
 	inspection.Device
-	batcher    *Batcher // nil if the device is unusable
-	runTimeout time.Duration
-	log        *slog.Logger
-	samples    prometheus.Counter
-	faults     *prometheus.CounterVec // labelled with the kind of fault
+	// prefersOpenVINO is true for the CPU if the settings list openVINOCPU.
+	prefersOpenVINO bool
+	batcher         *Batcher // nil if the device is unusable
+	runTimeout      time.Duration
+	log             *slog.Logger
+	samples         prometheus.Counter
+	faults          *prometheus.CounterVec // labelled with the kind of fault
 
 	mu      sync.Mutex
 	state   inspection.DeviceState
@@ -68,13 +73,21 @@ type device struct {
 
 // startDevices creates the CPU and the listed devices, and starts their batchers.
 func (e *Engine) startDevices(config Config) error {
-	cpu := inspection.Device{ID: CPU, Provider: CPU, Name: plan.CPUName()}
-	list := config.Devices.List
-	e.shareCPU = slices.ContainsFunc(list, func(d inspection.Device) bool {
-		return d.ID == CPU
-	})
+	cpu := cmp.Or(config.Devices.CPU, inspection.Device{ID: CPU, Provider: CPU, Name: plan.CPUName()})
+	var list []inspection.Device
+	prefersOpenVINO := false
+	for _, d := range config.Devices.List {
+		if d.ID == openVINOCPU && d.Problem == "" { // These are the same cores, and no further device.
+			prefersOpenVINO = true
+			d = cpu
+		}
+		if d.ID != CPU || !e.shareCPU {
+			list = append(list, d)
+		}
+		e.shareCPU = e.shareCPU || d.ID == CPU
+	}
 	if !e.shareCPU {
-		list = append(slices.Clone(list), cpu)
+		list = append(list, cpu)
 	}
 	for _, info := range list {
 		d := e.newDevice(info, config.Devices.RunTimeout)
@@ -94,6 +107,7 @@ func (e *Engine) startDevices(config Config) error {
 				MaxDelay: config.MaxBatchDelay,
 				Yield:    true,
 			}
+			d.prefersOpenVINO = prefersOpenVINO
 			e.cpu = d
 		case d.Problem != "":
 			d.log.Warn("device cannot be used; the node goes on without it", "reason", d.Problem)

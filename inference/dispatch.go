@@ -13,7 +13,7 @@ import (
 )
 
 // dispatcher sends all tiles or regions of one frame to the same copy of a model. If that copy is on an accelerator and
-// fails, the work fails over to the CPU.
+// fails, the work fails over to the CPU. If OpenVINO fails on the CPU, the work fails over to ONNX Runtime.
 type dispatcher struct {
 	model      *loadedModel
 	replica    *replica
@@ -24,7 +24,7 @@ type dispatcher struct {
 // remaining tiles, if any.
 func (l *loadedModel) newDispatcher(opts TaskOptions, following schedule.Reservation[Session]) *dispatcher {
 	if len(l.placement.Load().replicas) == 0 {
-		return &dispatcher{model: l, replica: l.cpu}
+		return &dispatcher{model: l, replica: l.onCPU()}
 	}
 	r, _ := l.chooseReplica(opts, following)
 	return &dispatcher{model: l, replica: r}
@@ -121,13 +121,29 @@ func (t *dispatcher) device() string {
 	return t.replica.device.ID
 }
 
+// variant returns the name of the graph that finished the frame.
+func (t *dispatcher) variant() string {
+	if t.failedOver.Load() {
+		return t.model.cpu.dependable().graph
+	}
+	return t.replica.graph
+}
+
+// mark records in opts which model a task belongs to, and who rescues it if its run fails.
+func (t *dispatcher) mark(opts *TaskOptions) {
+	opts.model = t.model.ref.Name
+	if t.replica.standby != nil {
+		opts.rescuer = t
+	}
+}
+
 // do runs a task on the dispatcher's device, like Batcher.Do. opts.Reservation, if set, must come from reserve.
 //
 // On an accelerator there are two stages. A CPU worker decodes the sample into a staging buffer, and then the device's
 // worker copies the buffers into a batch and runs it. This way decoding and inference do not block each other.
 func (t *dispatcher) do(ctx context.Context, opts TaskOptions, task Task) error {
 	r := t.replica
-	opts.model = t.model.ref.Name
+	t.mark(&opts)
 	if r.device.isCPU() && opts.editor != nil {
 		return opts.editor.run(ctx, t, opts, task)
 	}
@@ -164,7 +180,7 @@ func (t *dispatcher) doAll(ctx context.Context, tasks []queuedTask) {
 	r := t.replica
 	if r.device.isCPU() && tasks[0].opts.editor == nil {
 		for i := range tasks {
-			tasks[i].opts.model = t.model.ref.Name
+			t.mark(&tasks[i].opts)
 		}
 		r.device.batcher.doAll(ctx, r.session, tasks)
 		for _, q := range tasks {
@@ -201,9 +217,9 @@ func (t *dispatcher) runOrFailOver(ctx context.Context, opts TaskOptions, task T
 	}
 	onCPU := opts.ofFrame()
 	onCPU.model = opts.model
-	_, err := runStaged(ctx, t.model.cpu, onCPU, task, slots)
+	_, err := runStaged(ctx, t.model.cpu.dependable(), onCPU, task, slots)
 	onlyThisSample := deviceErr != nil && r.live.Err() == nil && !errors.Is(deviceErr, inspection.ErrClosed)
-	if err == nil && onlyThisSample && r.failures.add(deviceErr) {
+	if err == nil && onlyThisSample && r.failures.add(deviceErr) == 1 {
 		r.device.log.Warn(
 			"an image failed on the device and was judged on the CPU; the model's status counts further failures",
 			"model", t.model.ref.Name, "version", t.model.ref.Version, "error", deviceErr,
@@ -244,6 +260,7 @@ func (t *dispatcher) stage(ctx context.Context, opts TaskOptions, task Task, slo
 	opts.Following = 0
 	opts.Continues = false
 	opts.Reservation = nil
+	opts.rescuer = nil
 	s := &stagingTask{
 		task:  task,
 		slots: slots,

@@ -309,6 +309,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.dispatcher.device()
+	judgement.Variant = s.dispatcher.variant()
 	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
 		judgement.Reduced = s.reduction.encode(s.facts)
 	}

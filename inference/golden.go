@@ -31,11 +31,11 @@ type GoldenInput struct {
 // Wrong outputs give a *goldenMismatchError. If the set cannot be read, the error wraps inspection.ErrInvalid.
 func (e *Engine) checkGolden(ctx context.Context, l *loadedModel, r *replica, full bool) error {
 	m := l.source
-	set := m.Manifest.Golden
+	set := m.Manifest.GoldenOf(variantOf(m, r.graph).Name)
 	if len(set.Images) == 0 {
 		return nil
 	}
-	expected, inputs, err := readGoldenSet(m)
+	expected, inputs, err := readGoldenSet(m, set)
 	if err != nil {
 		return err
 	}
@@ -299,6 +299,16 @@ func (e *Engine) RecordGolden(
 	reportAt float64,
 	inputs []GoldenInput,
 ) ([]GoldenRecord, error) {
+	return e.RecordVariantGolden(ctx, name, version, models.DefaultVariant, reportAt, inputs)
+}
+
+// RecordVariantGolden is like RecordGolden for the named variant, in its own runtime and precision.
+func (e *Engine) RecordVariantGolden(
+	ctx context.Context,
+	name, version, variant string,
+	reportAt float64,
+	inputs []GoldenInput,
+) ([]GoldenRecord, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
 		return nil, err
@@ -309,7 +319,7 @@ func (e *Engine) RecordGolden(
 	if err != nil {
 		return nil, err
 	}
-	r, err := e.openGraph(ctx, m, e.cpu, models.DefaultVariant, false)
+	r, err := e.openGraph(ctx, m, e.cpu, variant, false)
 	if err != nil {
 		return nil, err
 	}

@@ -22,8 +22,8 @@ type goldenExpectation struct {
 	heatmap *image.Gray // nil if the heatmap is not compared
 }
 
-// readGoldenSet reads a model's test images and their expected outputs.
-func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) {
+// readGoldenSet reads the test images and expected outputs of one of a model's golden sets.
+func readGoldenSet(m *models.Model, set models.Golden) ([]goldenExpectation, []GoldenInput, error) {
 	var (
 		all    []goldenExpectation
 		inputs []GoldenInput
@@ -32,7 +32,7 @@ func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, p := range m.Manifest.Golden.Images {
+	for _, p := range set.Images {
 		in := GoldenInput{Name: p.Image, Image: files[p.Image], Reference: files[p.Reference]}
 		x := goldenExpectation{GoldenImage: p}
 		if data := files[p.Heatmap.File]; data != nil {

@@ -15,6 +15,10 @@ func (e *Engine) Memory(r *inspection.Recipe, m inspection.ModelRef) (sum inspec
 	}
 	for _, l := range in.models {
 		cost := l.cpu.memory()
+		if standby := l.cpu.standby; standby != nil {
+			cost.Own += standby.memory().Own
+			cost.Shared = standby.memory().Shared
+		}
 		sum.Own += cost.Own
 		sum.Shared = max(sum.Shared, cost.Shared)
 	}

@@ -50,7 +50,7 @@ func (l *loadedModel) activeReplicas() []*replica {
 		}
 	}
 	if len(live) == 0 || live[0].device.isCPU() {
-		return []*replica{l.cpu}
+		return []*replica{l.onCPU()}
 	}
 	return live
 }
@@ -207,8 +207,8 @@ func (e *Engine) refuse(l *loadedModel, d *device, err error) {
 // cpuReplicaFor returns a copy of the named model variant that runs on the CPU. It returns nil if the variant cannot be
 // opened or gives wrong outputs for its test images.
 func (e *Engine) cpuReplicaFor(ctx context.Context, l *loadedModel, graph string) *replica {
-	if l.cpu.graph == graph {
-		return l.cpu
+	if r := l.cpu.dependable(); r.graph == graph {
+		return r
 	}
 	if r, tried := l.otherCPUGraphs[graph]; tried {
 		return r
@@ -238,31 +238,42 @@ func (e *Engine) planOn(ctx context.Context, l *loadedModel, d *device, remeasur
 	}, func(plan.Plan) {})
 }
 
-// variantsOn returns the model variants that are worth trying on a device. On WebGPU and CUDA, int8 variants are left
-// out unless there is no other choice. These providers run quantisation operators on the CPU or in floating point, so
-// int8 would be both slower and less accurate.
+// variantsOn returns the model variants that are worth trying on a device, and that the device can run. On WebGPU and
+// CUDA, int8 variants are left out unless there is no other choice. These providers run quantisation operators on the
+// CPU or in floating point, so int8 would be both slower and less accurate.
 func (l *loadedModel) variantsOn(d *device) []string {
+	variants := l.runnableOn(d, l.variants)
 	if d.Provider != "webgpu" && d.Provider != "cuda" {
-		return l.variants
+		return append(l.forcedIntoOpenVINO(d), variants...)
 	}
-	float := slices.DeleteFunc(slices.Clone(l.variants), func(variant string) bool {
+	float := slices.DeleteFunc(slices.Clone(variants), func(variant string) bool {
 		return isQuantized(l.source, variant)
 	})
 	if len(float) == 0 {
-		return l.variants
+		return variants
 	}
 	return float
 }
 
 // preferredVariant returns the variant to run if the timings do not decide, or "" for the first variant. On a CPU, an
-// int8 graph is nearly always the faster one.
+// int8 graph is nearly always the faster one. A variant for OpenVINO must show that it is.
 func (l *loadedModel) preferredVariant(d *device) string {
 	for _, variant := range l.variants {
-		if d.isCPU() && variant != models.DefaultVariant && isQuantized(l.source, variant) {
+		if d.isCPU() && variant != models.DefaultVariant && !l.usesOpenVINO(variant) && isQuantized(l.source, variant) {
 			return variant
 		}
 	}
 	return ""
+}
+
+// likelyFastest returns the variant to run if the node is too busy to measure any. A variant for OpenVINO exists
+// because it was faster on some node, and a busy node needs it most.
+func (l *loadedModel) likelyFastest(d *device) string {
+	variants := l.variantsOn(d)
+	if i := slices.IndexFunc(variants, l.usesOpenVINO); i >= 0 {
+		return variants[i]
+	}
+	return l.preferredVariant(d)
 }
 
 // isQuantized reports whether a graph uses 8-bit arithmetic. It returns false for an unreadable graph, because that

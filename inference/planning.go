@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,6 +37,19 @@ const warmUpWaitTimeout = 2 * time.Second
 // If profiling is disabled or fails, openPlanned uses the first model variant that gives correct outputs for the test
 // images. If no variant does, the error wraps inspection.ErrGolden.
 func (e *Engine) openPlanned(ctx context.Context, l *loadedModel, d *device) (*replica, error) {
+	r, err := e.openFastest(ctx, l, d)
+	if err != nil || !l.usesOpenVINO(r.graph) {
+		return r, err
+	}
+	if err := e.addStandby(ctx, l, r); err != nil {
+		r.close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// openFastest is openPlanned without a standby.
+func (e *Engine) openFastest(ctx context.Context, l *loadedModel, d *device) (*replica, error) {
 	if e.planning.Budget == 0 {
 		return e.openFirstValid(ctx, l, d, "")
 	}
@@ -57,11 +71,12 @@ func (e *Engine) openPlanned(ctx context.Context, l *loadedModel, d *device) (*r
 	case err != nil:
 		log.Warn("model is not profiled; it runs with one thread per frame", "error", err)
 		if errors.Is(err, inspection.ErrOverloaded) { // All graphs can be opened, but their times are unknown.
-			return e.openFirstValid(ctx, l, d, l.preferredVariant(d))
+			return e.openFirstValid(ctx, l, d, l.likelyFastest(d))
 		}
 		return e.openFirstValid(ctx, l, d, "")
 	}
-	if r, err := e.openWithPlan(ctx, l, d, p); !errors.Is(err, inspection.ErrGolden) {
+	r, err := e.openWithPlan(ctx, l, d, p)
+	if !errors.Is(err, inspection.ErrGolden) && !errors.As(err, new(openVINOError)) {
 		return r, err
 	}
 	// The planned model variant failed its self-test at the largest batch size, which profiling does not check. Fall
@@ -83,8 +98,18 @@ func (e *Engine) openWithPlan(ctx context.Context, l *loadedModel, d *device, p 
 // openFirstValid opens the first model variant that gives the expected outputs for its test images. The session uses
 // one thread per batch. The preferred variant, if there is one, is tried first.
 func (e *Engine) openFirstValid(ctx context.Context, l *loadedModel, d *device, preferred string) (*replica, error) {
-	refused := l.rejectUnproven()
-	variants := l.variantsOn(d)
+	return e.openFirstOf(ctx, l, d, l.variantsOn(d), preferred)
+}
+
+// openFirstOf is like openFirstValid for the given variants.
+func (e *Engine) openFirstOf(
+	ctx context.Context,
+	l *loadedModel,
+	d *device,
+	variants []string,
+	preferred string,
+) (*replica, error) {
+	refused := l.rejectUnproven(d)
 	if i := slices.Index(variants, preferred); i > 0 {
 		variants = slices.Concat(variants[i:], variants[:i])
 	}
@@ -112,42 +137,45 @@ func (e *Engine) openVerified(
 ) (*replica, error) {
 	r, err := e.openGraph(ctx, l.source, d, variant, parallel)
 	if err != nil {
-		return nil, err
+		return nil, l.blameOpenVINO(ctx, variant, err)
 	}
 	e.setLoadStep(l.source, "its golden set is being checked")
 	if err := e.checkGolden(ctx, l, r, full); err != nil {
 		r.close()
-		return nil, err
+		return nil, l.blameOpenVINO(ctx, variant, err)
 	}
 	return r, nil
 }
 
 // variantRejections collects the model variants that must not be used. A variant is rejected if its test outputs are
-// wrong or its scores are quantised too coarsely.
+// wrong, its scores are quantised too coarsely, or OpenVINO cannot run it.
 type variantRejections struct {
 	list []plan.RejectedVariant
 	err  error // the joined errors of all rejected variants
 }
 
 // rejectUnproven returns the rejections that are known before any variant has run.
-func (l *loadedModel) rejectUnproven() (r variantRejections) {
-	for _, variant := range l.unproven {
+func (l *loadedModel) rejectUnproven(d *device) (r variantRejections) {
+	for _, variant := range l.runnableOn(d, l.unproven) {
 		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: plan.Unproven})
 	}
 	return r
 }
 
-// add records a model variant as unusable, if err shows that the variant's outputs are wrong or too imprecise. For any
-// other err, add does nothing and returns false.
+// add records a model variant as unusable, if err shows that the variant's outputs are wrong or too imprecise, or
+// that OpenVINO cannot run it. For any other err, add does nothing and returns false.
 func (r *variantRejections) add(variant string, err error) bool {
 	var wrong *goldenMismatchError
 	var coarse *models.ScoreStepError
+	var failed openVINOError
 	switch {
 	case errors.As(err, &wrong):
 		reason := "its outputs do not match the golden set: " + wrong.summary()
 		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: reason})
 	case errors.As(err, &coarse):
 		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: coarse.Error()})
+	case errors.As(err, &failed):
+		r.list = append(r.list, plan.RejectedVariant{Variant: variant, Reason: failed.reason()})
 	default:
 		return false
 	}
@@ -197,6 +225,10 @@ func (e *Engine) openGraph(
 		Warm: func(ctx context.Context, threads int, run func() error) error {
 			return e.runWarmUp(ctx, d, threads, run)
 		},
+	}
+	if name, forced := strings.CutSuffix(variant, inOpenVINO); forced {
+		o.Device = openVINOCPU
+		o.Variant = name
 	}
 	if parallel {
 		o.IntraOpThreads = e.threads
@@ -265,8 +297,11 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 			r.close()
 		}
 	}()
-	refused := l.rejectUnproven()
+	refused := l.rejectUnproven(d)
 	for _, variant := range l.variantsOn(d) {
+		if len(opened) > 0 && strings.HasSuffix(opened[0].graph, inOpenVINO) && !l.usesOpenVINO(variant) {
+			continue // The settings ask for OpenVINO, and it can run the model.
+		}
 		r, err := e.openVerified(ctx, l, d, variant, d.isCPU(), false)
 		if refused.add(variant, err) {
 			continue
@@ -316,7 +351,7 @@ func (e *Engine) cachedPlan(l *loadedModel, d *device) (plan.Plan, bool) {
 // profilingInput returns the model's first test image as tensors, to serve as realistic input for profiling. It returns
 // nil if the model has no test images.
 func (e *Engine) profilingInput(m *models.Model, l *loadedModel, s Session) ([]goldenTensor, error) {
-	_, inputs, err := readGoldenSet(m)
+	_, inputs, err := readGoldenSet(m, m.Manifest.Golden)
 	if err != nil || len(inputs) == 0 {
 		return nil, err
 	}
@@ -361,6 +396,10 @@ func (e *Engine) planKey(model string, l *loadedModel, d *device) plan.Key {
 		// A plan from Assay 0.4.0, or from a version with a better golden set, may choose an unproven variant. In turn,
 		// such a version must not inherit this plan, which leaves its variants out.
 		key.Model += " unproven"
+	}
+	// Installing or updating OpenVINO changes only the keys of the models that it can run.
+	if variants := l.variantsOn(d); slices.ContainsFunc(variants, l.usesOpenVINO) {
+		key.Library += fmt.Sprintf(", %s for %s", d.Driver, variants)
 	}
 	return key
 }

@@ -27,7 +27,12 @@ type replica struct {
 	memory   func() inspection.MemoryCost // memory returns what the session uses now.
 	rejected []plan.RejectedVariant       // variants that must not run on this device
 
-	// live is cancelled when the device fails or the replica is closed.
+	// standby runs the model in ONNX Runtime if this replica, which OpenVINO runs on the CPU, fails. Other replicas
+	// have none.
+	standby  *replica
+	failures sampleFailures
+
+	// live is cancelled when the device or OpenVINO fails, or the replica is closed.
 	live      context.Context
 	cancel    context.CancelCauseFunc
 	closeOnce sync.Once
@@ -36,7 +41,6 @@ type replica struct {
 	inputBytes   []int // inputBytes is the size of one sample in each of the model's input tensors, in bytes.
 	stagingSlots *prioritySemaphore
 	buffers      sync.Pool // contains *[]byte buffers for one sample each
-	failures     sampleFailures
 }
 
 func newReplica(d *device, graph string, s Session) *replica {
@@ -91,6 +95,9 @@ func (r *replica) monitored() *monitoredSession {
 func (r *replica) close() {
 	r.closeOnce.Do(func() {
 		r.cancel(fmt.Errorf("session on %s: %w", r.device.ID, inspection.ErrClosed))
+		if r.standby != nil {
+			r.standby.close()
+		}
 		r.device.batcher.Unregister(r.session)
 		free := func() {
 			if err := r.session.Close(); err != nil {
@@ -116,8 +123,8 @@ type sampleFailures struct {
 	at    time.Time
 }
 
-// add records a failure. It returns true if there was no other failure within the last failureWarningPeriod.
-func (f *sampleFailures) add(err error) (first bool) {
+// add records a failure. It returns the number of failures since the last pause of failureWarningPeriod.
+func (f *sampleFailures) add(err error) (count int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.last == nil || time.Since(f.at) > failureWarningPeriod {
@@ -126,20 +133,29 @@ func (f *sampleFailures) add(err error) (first bool) {
 	f.count++
 	f.last = err
 	f.at = time.Now()
-	return f.count == 1
+	return f.count
+}
+
+// recent returns the number of recent failures, and the last one.
+func (f *sampleFailures) recent() (count int, last error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.last == nil || time.Since(f.at) > failureWarningPeriod {
+		return 0, nil
+	}
+	return f.count, f.last
 }
 
 // warning describes the recent failures, or returns "".
 func (f *sampleFailures) warning() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.last == nil || time.Since(f.at) > failureWarningPeriod {
+	count, last := f.recent()
+	if count == 0 {
 		return ""
 	}
 	return fmt.Sprintf(
 		"some images fail there and are judged on the CPU (%d so far): %s: "+
 			"add such an image to the golden set, and correct the graph or the driver",
-		f.count,
-		firstLine(f.last),
+		count,
+		firstLine(last),
 	)
 }

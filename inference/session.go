@@ -20,10 +20,11 @@ type Runtime interface {
 type OpenOptions struct {
 	// Device is the ID of an inspection.Device. The default is the CPU.
 	Device string
-	// Variant is the name of a graph in the manifest. The default is models.DefaultVariant.
+	// Variant is the name of a graph in the manifest. The default is models.DefaultVariant. The manifest says which
+	// runtime runs it, and in which precision.
 	Variant string
 	// MaxLeases is how many batches of each size are expected to be in use at once. Tensors are preallocated for that
-	// many calls to Session.Lease.
+	// many calls to Session.Lease. OpenVINO on the CPU keeps as many copies of the graph, and further runs wait.
 	MaxLeases int
 	// IntraOpThreads is the number of threads for ParallelBatch.RunParallel. On a CPU, a value of 2 or more enables
 	// RunParallel, at the cost of a second copy of the weights.

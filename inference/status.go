@@ -90,6 +90,9 @@ func (l *loadedModel) describe(s *Status) {
 	for _, m := range l.fallbacks() {
 		s.Fallbacks = append(s.Fallbacks, m.device.ID+": "+m.reason)
 	}
+	if warning := l.cpu.takeOverWarning(); warning != "" {
+		s.Fallbacks = append(s.Fallbacks, warning)
+	}
 	s.Fallbacks = append(s.Fallbacks, running.session.Fallbacks()...)
 	s.BatchSizes = running.session.BatchSizes()
 	for _, r := range running.rejected {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"image"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -338,6 +339,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	f.engine.observeScore(job, &o, &ruling)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
+	j.Variant = f.variants()
 	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
 		j.Reduced = f.reduce()
 	}
@@ -424,6 +426,22 @@ func (f *toolFrame) device() (id string) {
 		}
 	}
 	return id
+}
+
+// variants returns the name of the graph that ran for each of the recipe's models, or "" if no model ran.
+func (f *toolFrame) variants() string {
+	if f.device() == "" {
+		return ""
+	}
+	names := make([]string, len(f.in.models))
+	for i, l := range f.in.models {
+		for _, g := range f.groups {
+			if t := g.dispatcher; t != nil && t.model == l && (names[i] == "" || t.failedOver.Load()) {
+				names[i] = t.variant()
+			}
+		}
+	}
+	return strings.Join(names, inspection.ModelSeparator)
 }
 
 // release decrements the frame's reference count. At zero, it releases the frame's images, semaphore slot and recipe

@@ -157,6 +157,10 @@ func (w *worker) serveBatch(requests []*request) {
 		for at, req := range filled {
 			w.read(req, outs, at, start, end)
 		}
+	case filled[0].opts.rescuer != nil:
+		for at, req := range filled {
+			w.finish(req, w.guard(func() error { return w.takeOver(req, slotsOf(batch, size, at), err) }))
+		}
 	case len(filled) == 1 || errors.Is(err, inspection.ErrDeviceLost):
 		for _, req := range filled {
 			w.finish(req, err)

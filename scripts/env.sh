@@ -60,6 +60,9 @@ export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
 export ASSAY_FFMPEG_VERSION=5.1.9
 export ASSAY_FFMPEG="$ASSAY_TOOLS/ffmpeg/$ASSAY_FFMPEG_VERSION"
 
+# The OpenVINO that tests and benchmarks name in ASSAY_OPENVINO_LIB. See scripts/openvino.sh.
+export ASSAY_TEST_OPENVINO_LIB="$ASSAY_TOOLS/openvino/2026.5.1/libopenvino_c.so.2651"
+
 # The model of the tool `text` that tests use. See scripts/text-model.sh.
 export ASSAY_TEST_TEXT_MODEL="$ASSAY_TOOLS/text-model"
 

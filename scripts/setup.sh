@@ -38,6 +38,7 @@ if [[ "${1:-}" =~ ^(check|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then 
 # What the unpacked mosquitto links.
 if [[ "${1:-}" =~ ^(check|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
 if [[ "${1:-}" =~ ^(check|lint|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for conda-files.sh
+if [ "${1:-}" = openvino ]; then debian_packages+=(ca-certificates curl unzip); fi
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
@@ -157,6 +158,7 @@ fi
 install_onnxruntime
 if [ "${1:-}" = check ]; then unpack_server nginx; fi
 if [ "${1:-}" = check ]; then scripts/text-model.sh; fi
+if [[ "${1:-}" =~ ^(check|openvino)$ ]]; then scripts/openvino.sh; fi
 if [[ "${1:-}" =~ ^(check|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(check|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(check|gpu)$ ]]; then scripts/lavapipe.sh; fi

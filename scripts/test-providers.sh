@@ -8,16 +8,12 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
-openvino=1.24.1
 compat='cuda-compat-impl-595.45.04-h676940d_0.conda'
 compat_sha256=501d1ba0dff19f595f5f5de5d7683b0741aa2e33097310bb53043d7ba0f0b549
 channel=${CONDA_FORGE_MIRROR:-https://conda.anaconda.org/conda-forge}
 
 scripts/setup.sh gpu
-
-python=$(scripts/venv.sh --no-deps "onnxruntime-openvino==$openvino")
-packages=$("$python" -c 'import sysconfig; print(sysconfig.get_path("platlib"))')
-export ASSAY_TEST_OPENVINO_LIB=$packages/onnxruntime/capi/libonnxruntime.so.$openvino
+scripts/setup.sh openvino
 
 # A copy of the library, so that other tests find no CUDA provider beside theirs.
 cuda=$ASSAY_TOOLS/cuda/$ASSAY_ONNXRUNTIME_VERSION

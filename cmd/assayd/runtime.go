@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -43,7 +44,7 @@ func runtimeCommand(load func() (config.Config, error)) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "runtime",
-		Short: "Install, verify or remove the libraries for CUDA",
+		Short: "Install, verify or remove the libraries of OpenVINO or CUDA",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -51,11 +52,20 @@ func runtimeCommand(load func() (config.Config, error)) *cobra.Command {
 	return cmd
 }
 
-func onlyCUDA(_ *cobra.Command, args []string) error {
-	if len(args) != 1 || args[0] != "cuda" {
-		return fmt.Errorf("%w: name the runtime: cuda is the only one", usage.Err)
+func oneRuntime(_ *cobra.Command, args []string) error {
+	if len(args) != 1 || args[0] != "cuda" && args[0] != "openvino" {
+		return fmt.Errorf("%w: name the runtime: openvino or cuda", usage.Err)
 	}
 	return nil
+}
+
+// pinnedRelease returns the libraries of the named runtime for this machine, and whether there are any.
+func pinnedRelease(name string) (_ cudalibs.Release, fits bool) {
+	release, fits := cudalibs.Pinned(), runtime.GOARCH == "amd64"
+	if name == "openvino" {
+		release, fits = cudalibs.PinnedOpenVINO(runtime.GOARCH)
+	}
+	return release, fits && runtime.GOOS == "linux"
 }
 
 type installFlags struct {
@@ -66,17 +76,19 @@ type installFlags struct {
 func runtimeInstallCommand(locate locator) *cobra.Command {
 	var flags installFlags
 	cmd := &cobra.Command{
-		Use:   "install cuda",
-		Short: "Install ONNX Runtime's CUDA provider and NVIDIA's libraries",
+		Use:   "install openvino|cuda",
+		Short: "Install OpenVINO for the processor and Intel's GPUs, or CUDA for NVIDIA's GPUs",
 		Long: "Fetch pinned wheels from PyPI, check their SHA-256 digests, and unpack the libraries beside the\n" +
-			"node's ONNX Runtime. That is 1.5 GB to download and 2.3 GB on disk. NVIDIA's driver is not\n" +
-			"included. The node can keep running. To use a proxy, set https_proxy.\n\n" + nvidiaLicence,
-		Example: "  sudo assayd runtime install cuda\n" +
+			"node's ONNX Runtime. The node can keep running. To use a proxy, set https_proxy.\n\n" +
+			"OpenVINO runs the faster variants that `assay models optimize` makes. It is 60 MB to download and\n" +
+			"160 MB on disk. It generates code at run time, so the command allows that in the package's service.\n\n" +
+			"CUDA is 1.5 GB to download and 2.3 GB on disk. NVIDIA's driver is not included.\n" + nvidiaLicence,
+		Example: "  sudo assayd runtime install openvino\n" +
 			"  assayd runtime install cuda --download-only wheels   # on a machine with internet\n" +
 			"  sudo assayd runtime install cuda --from wheels       # on one without",
-		Args: onlyCUDA,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return flags.run(cmd, locate)
+		Args: oneRuntime,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return flags.run(cmd, args[0], locate)
 		},
 	}
 	f := cmd.Flags()
@@ -90,9 +102,9 @@ func runtimeInstallCommand(locate locator) *cobra.Command {
 	return cmd
 }
 
-func (f installFlags) run(cmd *cobra.Command, locate locator) error {
+func (f installFlags) run(cmd *cobra.Command, name string, locate locator) error {
 	out := cmd.OutOrStdout()
-	release := cudalibs.Pinned()
+	release, fits := pinnedRelease(name)
 	if f.printURLs {
 		for _, w := range release.Wheels {
 			fmt.Fprintln(out, w.URL)
@@ -103,7 +115,7 @@ func (f installFlags) run(cmd *cobra.Command, locate locator) error {
 		Release:   release,
 		Source:    cudainstall.Index{URL: cmp.Or(f.index, os.Getenv("PIP_INDEX_URL")), Client: http.DefaultClient},
 		FreeBytes: datadir.FreeBytes,
-		Progress:  wheelProgress(out),
+		Progress:  wheelProgress(out, release),
 	}
 	if f.from != "" {
 		installer.Source = cudainstall.Folder(f.from)
@@ -113,11 +125,12 @@ func (f installFlags) run(cmd *cobra.Command, locate locator) error {
 			return err
 		}
 		fmt.Fprintf(out, "The wheels are in %s. Copy that folder to the node, and run there:\n", f.downloadTo)
-		fmt.Fprintln(out, "  sudo assayd runtime install cuda --from FOLDER")
+		fmt.Fprintf(out, "  sudo assayd runtime install %s --from FOLDER\n", name)
 		return nil
 	}
-	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
-		return errors.New("the wheels are for Linux on x86-64: name your own CUDA build in models.onnxruntime")
+	if !fits {
+		return fmt.Errorf("there are no wheels of %s for %s on %s: name your own CUDA build in models.onnxruntime, "+
+			"or your own OpenVINO in %s", release.Title(), runtime.GOOS, runtime.GOARCH, ort.OpenVINOEnv)
 	}
 	dir, version, err := locate()
 	if err != nil {
@@ -128,21 +141,35 @@ func (f installFlags) run(cmd *cobra.Command, locate locator) error {
 	}
 	changed, err := installer.Install(cmd.Context(), dir)
 	if err != nil {
-		return withWriteRemedy(err)
+		return withWriteRemedy(err, release)
 	}
 	folder := filepath.Join(dir, release.Folder())
-	if !changed {
-		fmt.Fprintf(out, "CUDA is installed in %s already.\n", folder)
+	switch {
+	case !changed:
+		fmt.Fprintf(out, "%s is installed in %s already.\n", release.Title(), folder)
+	case release.OpenVINO == "":
+		fmt.Fprintf(
+			out,
+			"Installed CUDA in %s.\nRun `assayd devices` to see the cards, then restart the node.\n",
+			folder,
+		)
+	default:
+		fmt.Fprintf(
+			out,
+			"Installed OpenVINO in %s.\nRestart the node, then run `assay models optimize NAME`.\n",
+			folder,
+		)
+	}
+	if release.OpenVINO == "" {
 		return nil
 	}
-	fmt.Fprintf(out, "Installed CUDA in %s.\nRun `assayd devices` to see the cards, then restart the node.\n", folder)
-	return nil
+	return withWriteRemedy(packagedService{"/"}.allowOpenVINO(out, dir), release)
 }
 
-// wheelProgress returns a callback that shows progress as each Python wheel is fetched. The callback prints NVIDIA's
-// licence notice once, and then the name and size of each wheel. On a terminal, it also draws a progress bar.
-func wheelProgress(out io.Writer) func(cudalibs.Wheel) io.WriteCloser {
-	first := true
+// wheelProgress returns a callback that shows progress as each Python wheel is fetched. For CUDA, the callback prints
+// NVIDIA's licence notice once. It prints the name and size of each wheel. On a terminal, it also draws a progress bar.
+func wheelProgress(out io.Writer, release cudalibs.Release) func(cudalibs.Wheel) io.WriteCloser {
+	first := release.OpenVINO == ""
 	return func(w cudalibs.Wheel) io.WriteCloser {
 		if first {
 			fmt.Fprintf(out, "%s\n\n", nvidiaLicence)
@@ -155,31 +182,33 @@ func wheelProgress(out io.Writer) func(cudalibs.Wheel) io.WriteCloser {
 	}
 }
 
-func withWriteRemedy(err error) error {
+func withWriteRemedy(err error, release cudalibs.Release) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run this with sudo", err)
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: for a container, build the image with --build-arg CUDA=yes", err)
+		return fmt.Errorf("%w: for a container, build the image with --build-arg %s=yes",
+			err, strings.ToUpper(release.Name()))
 	}
 	return err
 }
 
 func runtimeVerifyCommand(locate locator) *cobra.Command {
 	return &cobra.Command{
-		Use:   "verify cuda",
-		Short: "Check that CUDA is installed completely and matches this version of Assay",
-		Args:  onlyCUDA,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Use:   "verify openvino|cuda",
+		Short: "Check that a runtime is installed completely and matches this version of Assay",
+		Args:  oneRuntime,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, version, err := locate()
 			if err != nil {
 				return err
 			}
-			release := cudalibs.Pinned()
+			release, _ := pinnedRelease(args[0])
 			if err := release.Check(dir, version); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "CUDA is installed in %s.\n", filepath.Join(dir, release.Folder()))
+			folder := filepath.Join(dir, release.Folder())
+			fmt.Fprintf(cmd.OutOrStdout(), "%s is installed in %s.\n", release.Title(), folder)
 			return nil
 		},
 	}
@@ -187,19 +216,24 @@ func runtimeVerifyCommand(locate locator) *cobra.Command {
 
 func runtimeRemoveCommand(locate locator) *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove cuda",
-		Short: "Delete what `runtime install cuda` installed",
-		Args:  onlyCUDA,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Use:   "remove openvino|cuda",
+		Short: "Delete what `runtime install` installed",
+		Args:  oneRuntime,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, _, err := locate()
 			if err != nil {
 				return err
 			}
-			if err := cudainstall.Remove(dir); err != nil {
-				return withWriteRemedy(err)
+			release, _ := pinnedRelease(args[0])
+			if err := cudainstall.Remove(dir, release); err != nil {
+				return withWriteRemedy(err, release)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s has no CUDA installation now. Restart a node that uses it.\n", dir)
-			return nil
+			out := cmd.OutOrStdout()
+			fmt.Fprintf(out, "%s has no %s installation now. Restart a node that uses it.\n", dir, release.Title())
+			if release.OpenVINO == "" {
+				return nil
+			}
+			return withWriteRemedy(packagedService{"/"}.forbidOpenVINO(out, dir), release)
 		},
 	}
 }

@@ -90,6 +90,10 @@ func isConstant(m models.Manifest, input string) bool {
 // two. It returns "" on success, and otherwise the reason for the failure.
 func (s *Session) probeBatchOfTwo(ctx context.Context, o inference.OpenOptions) (reason string, err error) {
 	two, err := s.newWarmUpBatch(2)
+	// OpenVINO already finds out while it compiles that the shapes do not fit.
+	if err != nil && s.target.openVINO != nil && !errors.Is(err, inspection.ErrDeviceLost) {
+		return fmt.Sprintf("a batch of 2 does not compile (%v)", err), nil
+	}
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
+	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -36,6 +37,7 @@ func (t *tensors) addConstant(k models.Constant) error {
 		return fmt.Errorf("constant %q %v: %w", k.Name, shape, err)
 	}
 	t.inputs = append(t.inputs, v)
+	t.bound = append(t.bound, openvino.Tensor{Name: k.Name, Type: openVINOType(k.Type), Shape: shape, Data: b})
 	return nil
 }
 

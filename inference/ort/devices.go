@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
@@ -34,7 +35,7 @@ func (r *Runtime) Devices() []inspection.Device {
 	var all []inspection.Device
 	for _, name := range append([]string{provider.CPU}, gpuProviders()...) {
 		for _, d := range r.discover[name]() {
-			all = append(all, d.Device)
+			all = append(all, r.withOpenVINO(d))
 		}
 	}
 	return all
@@ -42,19 +43,23 @@ func (r *Runtime) Devices() []inspection.Device {
 
 // Select converts a list of provider names and device IDs to devices, in the same order. The list must have passed
 // provider.CheckList. Unusable devices are included, with Problem set. The entry "auto" selects all usable GPUs and the
-// CPU.
+// CPU. If OpenVINO is installed but does not work, an unusable device at the end says why.
 func (r *Runtime) Select(list []string) []inspection.Device {
-	if provider.IsAuto(list) {
-		return r.selectAuto()
-	}
 	var selected []inspection.Device
+	if provider.IsAuto(list) {
+		selected = r.selectAuto()
+		list = nil
+	}
 	for _, entry := range list {
 		for _, d := range r.resolve(entry) {
-			selected = append(selected, d.Device)
+			selected = append(selected, r.withOpenVINO(d))
 		}
 	}
-	return selected
+	return append(selected, r.brokenOpenVINO(selected)...)
 }
+
+// CPU describes the processor, and says whether it has OpenVINO.
+func (r *Runtime) CPU() inspection.Device { return r.withOpenVINO(r.lookUp(provider.CPU)) }
 
 // selectAuto returns the usable GPUs and the CPU. It avoids probing drivers on a machine without a GPU, because that
 // would start Mesa's software renderer and needlessly load its large LLVM library.
@@ -80,7 +85,7 @@ func (r *Runtime) selectAuto() []inspection.Device {
 		r.log.Warn("this machine has a GPU that cannot be used; models run on the CPU",
 			"reason", strings.Join(problems, "; "))
 	}
-	return append(selected, r.lookUp(provider.CPU).Device)
+	return append(selected, r.CPU())
 }
 
 // resolve returns the devices that a provider name or device ID refers to. The result is never empty.
@@ -94,7 +99,7 @@ func (r *Runtime) resolve(entry string) []device {
 		return []device{bestAdapter(all)}
 	case provider.OpenVINO: // omit OpenVINO's CPU device, or the same cores would be counted twice
 		return slices.DeleteFunc(slices.Clone(all), func(d device) bool {
-			return d.selector == openVINOCPU
+			return d.selector == openvino.CPU
 		})
 	}
 	return all

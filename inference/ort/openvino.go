@@ -1,106 +1,102 @@
 package ort
 
-/*
-#include <dlfcn.h>
-#include <pthread.h>
-#include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-typedef struct { stack_t stack; sigset_t mask; } assay_signals;
-
-// assay_save_signals saves the thread's signal stack, and blocks the signals that other threads can take.
-static void assay_save_signals(assay_signals *saved) {
-	sigset_t blocked;
-	sigfillset(&blocked);
-	int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT};
-	for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) sigdelset(&blocked, faults[i]);
-	pthread_sigmask(SIG_BLOCK, &blocked, &saved->mask);
-	sigaltstack(NULL, &saved->stack);
-}
-
-static void assay_restore_signals(const assay_signals *saved) {
-	sigaltstack(&saved->stack, NULL);
-	pthread_sigmask(SIG_SETMASK, &saved->mask, NULL);
-}
-
-typedef struct { char **names; size_t n; } ov_devices;
-typedef struct { const char *build, *description; } ov_version;
-typedef struct { char type[32], name[256], build[64]; } assay_ov_device;
-
-enum { assay_max_ov_devices = 32 };
-
-// assay_ov_devices fills out through OpenVINO's C API. It returns the number of devices, or -1 if the library does not
-// load. The core is never freed: unloading the CPU plugin would replace a signal stack again.
-static int assay_ov_devices(const char *path, assay_ov_device *out) {
-	void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-	if (!library) return -1;
-	int (*create)(void **) = dlsym(library, "ov_core_create");
-	int (*list)(void *, ov_devices *) = dlsym(library, "ov_core_get_available_devices");
-	void (*free_list)(ov_devices *) = dlsym(library, "ov_available_devices_free");
-	int (*property)(void *, const char *, const char *, char **) = dlsym(library, "ov_core_get_property");
-	void (*free_text)(const char *) = dlsym(library, "ov_free");
-	int (*get_version)(ov_version *) = dlsym(library, "ov_get_openvino_version");
-	void (*free_version)(ov_version *) = dlsym(library, "ov_version_free");
-	if (!create || !list || !free_list || !property || !free_text || !get_version || !free_version) return -1;
-
-	void *core;
-	ov_devices devices;
-	ov_version version;
-	if (create(&core) || list(core, &devices) || get_version(&version)) return -1;
-	size_t n = devices.n < assay_max_ov_devices ? devices.n : assay_max_ov_devices;
-	for (size_t i = 0; i < n; i++) {
-		snprintf(out[i].type, sizeof out[i].type, "%s", devices.names[i]);
-		snprintf(out[i].build, sizeof out[i].build, "%s", version.build);
-		char *name;
-		if (property(core, devices.names[i], "FULL_DEVICE_NAME", &name)) continue;
-		snprintf(out[i].name, sizeof out[i].name, "%s", name);
-		free_text(name);
-	}
-	free_version(&version);
-	free_list(&devices);
-	return n;
-}
-*/
-import "C"
-
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
-	"unsafe"
 
-	onnx "github.com/yalue/onnxruntime_go"
+	"golang.org/x/sys/cpu"
 
+	"github.com/assay-vision/assay/inference/openvino"
+	"github.com/assay-vision/assay/inference/ort/cudalibs"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	graphs "github.com/assay-vision/assay/models/onnx"
 )
 
-const openVINOCPU = "CPU"
+// OpenVINOEnv is the environment variable that contains the path of libopenvino_c.
+const OpenVINOEnv = "ASSAY_OPENVINO_LIB"
 
-// keepSignalStack runs f, and then restores the thread's signal stack. OpenVINO's CPU plugin replaces that stack when
-// it loads, which would crash Go's signal handlers.
-func keepSignalStack(f func()) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	saved := (*C.assay_signals)(C.malloc(C.sizeof_assay_signals))
-	defer C.free(unsafe.Pointer(saved))
-	C.assay_save_signals(saved)
-	defer C.assay_restore_signals(saved)
-	f()
+// loadOpenVINO loads the named OpenVINO, or else the one that is installed beside ONNX Runtime. The error includes a
+// remedy, and wraps cudalibs.ErrNotInstalled if there is none.
+func (r *Runtime) loadOpenVINO() (*openvino.Core, error) {
+	library := cmp.Or(r.config.OpenVINO, os.Getenv(OpenVINOEnv))
+	remedy := "correct or unset " + OpenVINOEnv
+	if library == "" {
+		release, _ := cudalibs.PinnedOpenVINO(runtime.GOARCH)
+		dir := filepath.Dir(r.path)
+		if err := release.Check(dir, r.version); err != nil {
+			return nil, err
+		}
+		library = filepath.Join(dir, release.Folder(), cudalibs.OpenVINOLibrary)
+		remedy = "run `sudo assayd runtime remove openvino`, and install it again"
+	}
+	if !mayGenerateCode() {
+		return nil, errors.New("OpenVINO generates code, which this process may not: set MemoryDenyWriteExecute=no " +
+			"in the service, run `sudo systemctl daemon-reload`, and restart the node")
+	}
+	core, err := openvino.Load(library)
+	if err != nil {
+		return nil, fmt.Errorf("OpenVINO does not load: %w: %s", err, remedy)
+	}
+	r.log.Info("OpenVINO is loaded", "version", core.Version, "library", library, "bfloat16", core.BFloat16)
+	return core, nil
 }
 
-// appendOpenVINO adds the OpenVINO provider for a device. It disables CPU fallback, so that no part of a graph silently
-// runs elsewhere.
-func appendOpenVINO(o *onnx.SessionOptions, deviceType string, options map[string]string) error {
-	options["device_type"] = deviceType
-	return errors.Join(o.AddSessionConfigEntry("session.disable_cpu_ep_fallback", "1"),
-		o.AppendExecutionProviderOpenVINO(options))
+// withOpenVINO returns the device's description. For the processor, it adds what OpenVINO offers there.
+func (r *Runtime) withOpenVINO(d device) inspection.Device {
+	if d.ID != provider.CPU && d.selector != openvino.CPU {
+		return d.Device
+	}
+	if core, err := r.openVINO(); err == nil {
+		d.Driver = "OpenVINO " + core.Version
+		d.OpenVINO = true
+		d.BFloat16 = core.BFloat16
+	}
+	return d.Device
 }
+
+// brokenOpenVINO returns an unusable device if OpenVINO is installed but cannot be used, so that the node warns of it.
+// It returns nothing if one of the selected devices already gives the reason.
+func (r *Runtime) brokenOpenVINO(selected []inspection.Device) []inspection.Device {
+	_, err := r.openVINO()
+	isReported := slices.ContainsFunc(
+		selected,
+		func(d inspection.Device) bool { return d.Provider == provider.OpenVINO },
+	)
+	if err == nil || errors.Is(err, cudalibs.ErrNotInstalled) || isReported {
+		return nil
+	}
+	return []inspection.Device{unusableProvider(provider.OpenVINO, err.Error()).Device}
+}
+
+// forVariant returns the target on which a variant runs if the caller asks for t. The error wraps
+// inspection.ErrUnavailable.
+func (r *Runtime) forVariant(t target, v models.Variant) (_ target, err error) {
+	if v.Runtime == models.OpenVINO {
+		if err := v.RunsOn(r.withOpenVINO(t.device)); err != nil {
+			return t, err
+		}
+		t.Provider = provider.OpenVINO
+		t.selector = openvino.CPU
+		t.options = r.options[provider.OpenVINO]
+		t.precision = v.Precision
+	}
+	if t.Provider == provider.OpenVINO {
+		if t.openVINO, err = r.openVINO(); err != nil {
+			return t, fmt.Errorf("%w: %w", inspection.ErrUnavailable, err)
+		}
+	}
+	return t, nil
+}
+
+// isOpenVINOOnCPU reports whether OpenVINO runs the session on the caller's thread.
+func (t target) isOpenVINOOnCPU() bool { return t.openVINO != nil && t.selector == openvino.CPU }
 
 // checkForOpenVINO returns an error for a graph that OpenVINO 2026.5 is known to compute incorrectly. The model's golden
 // set may not catch this, because only some defects are affected: very fine ones (see
@@ -109,62 +105,57 @@ func checkForOpenVINO(graph models.GraphInfo) error {
 	switch {
 	case graph.File.Antialiases():
 		return errors.New("OpenVINO ignores antialias in Resize, which loses fine defects: " +
-			"resize in the manifest instead of the graph, or use another provider")
+			"resize in the manifest instead of the graph, or leave it to ONNX Runtime")
 	case graph.File.HasPaddedInt8Pool():
 		return errors.New(
 			"OpenVINO computes the border of a padded 8-bit AveragePool wrongly, which loses defects at " +
-				"the edge: leave that node and the one before it out of the quantisation, or use another provider",
+				"the edge: leave that node and the one before it out of the quantisation, " +
+				"or leave it to ONNX Runtime",
 		)
 	case graph.File.MaySuppressAtZeroOverlap():
 		return errors.New("OpenVINO keeps only one box in a NonMaxSuppression whose iou_threshold is 0, which loses " +
-			"defects: export the model with a constant threshold above 0, such as 0.01, or use another provider")
+			"defects: export the model with a constant threshold above 0, such as 0.01, " +
+			"or leave it to ONNX Runtime")
 	}
 	return nil
 }
 
-// openVINODevices lists OpenVINO's devices. It queries OpenVINO directly, because ONNX Runtime misreports a missing
-// device as a library that fails to load.
-func (r *Runtime) openVINODevices() []device {
-	const remedy = "name the library of PyPI's onnxruntime-openvino in models.onnxruntime"
-	dir := filepath.Dir(r.path)
-	if !isFile(filepath.Join(dir, "libonnxruntime_providers_openvino.so")) {
-		return []device{unusableProvider(provider.OpenVINO, "this ONNX Runtime has no OpenVINO: "+remedy)}
+// checkForSaturation returns an error if the processor would compute the graph's int8 operators wrongly in OpenVINO,
+// which has no exact kernels for x86 without VNNI. Only some images suffer, so a golden set may not notice.
+func checkForSaturation(g loadedGraph) error {
+	isExact := runtime.GOARCH != "amd64" || cpu.X86.HasAVX512VNNI || cpu.X86.HasAVXVNNI
+	if isExact || graphs.HasSevenBitWeights(g.bytes, g.info.File) {
+		return nil
 	}
-	library := "libopenvino_c.so"
-	if beside := filepath.Join(dir, library); isFile(beside) {
-		library = beside
-	}
-	devices, ok := queryOpenVINO(library)
-	if !ok {
-		return []device{unusableProvider(provider.OpenVINO, library+" does not load: "+remedy)}
-	}
-	isAccelerator := func(d device) bool { return d.selector != openVINOCPU }
-	if !slices.ContainsFunc(devices, isAccelerator) {
-		problem := cmp.Or(r.host.accessProblem(), "OpenVINO finds no Intel GPU or NPU: for a GPU, install "+
-			"intel-opencl-icd; for the processor, list openvino:CPU")
-		devices = append(devices, unusableProvider(provider.OpenVINO, problem))
-	}
-	return devices
+	return errors.New("weights of 8 bits saturate on a processor without VNNI: quantise them to 7 bits")
 }
 
-func queryOpenVINO(library string) (devices []device, ok bool) {
-	path := C.CString(library)
-	defer C.free(unsafe.Pointer(path))
-	found := make([]C.assay_ov_device, C.assay_max_ov_devices)
-	var n int
-	keepSignalStack(func() { n = int(C.assay_ov_devices(path, &found[0])) })
-	for i := range n {
-		deviceType := C.GoString(&found[i]._type[0])
-		version, _, _ := strings.Cut(C.GoString(&found[i].build[0]), "-")
+// openVINODevices lists OpenVINO's devices.
+func (r *Runtime) openVINODevices() (devices []device) {
+	core, err := r.openVINO()
+	var found []openvino.Device
+	if err == nil {
+		found, err = core.Devices()
+	}
+	if err != nil {
+		return []device{unusableProvider(provider.OpenVINO, err.Error())}
+	}
+	for _, d := range found {
 		devices = append(devices, device{
-			selector: deviceType,
+			selector: d.Type,
 			Device: inspection.Device{
-				ID:       provider.OpenVINO + ":" + deviceType,
+				ID:       provider.OpenVINO + ":" + d.Type,
 				Provider: provider.OpenVINO,
-				Name:     strings.TrimSpace(C.GoString(&found[i].name[0])),
-				Driver:   "OpenVINO " + version,
+				Name:     d.Name,
+				Driver:   "OpenVINO " + core.Version,
 			},
 		})
 	}
-	return devices, n >= 0
+	isAccelerator := func(d device) bool { return d.selector != openvino.CPU }
+	if !slices.ContainsFunc(devices, isAccelerator) {
+		problem := cmp.Or(r.host.accessProblem(), "OpenVINO finds no Intel GPU or NPU: for a GPU, install "+
+			"intel-opencl-icd; the processor needs no setting")
+		devices = append(devices, unusableProvider(provider.OpenVINO, problem))
+	}
+	return devices
 }

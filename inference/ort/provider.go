@@ -10,8 +10,10 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
+	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
 )
 
 // target is a device together with the settings for creating sessions on it.
@@ -21,6 +23,10 @@ type target struct {
 	// networkPerSize gives each batch size its own ONNX Runtime session, because CUDA replans its convolutions whenever
 	// an input's shape changes (onnxruntime issue 23006).
 	networkPerSize bool
+	// openVINO runs the graph in place of ONNX Runtime, unless it is nil.
+	openVINO *openvino.Core
+	// precision is the variant's, if the variant asks for OpenVINO.
+	precision models.Precision
 }
 
 func (r *Runtime) target(d device) target {
@@ -40,20 +46,13 @@ type runSettings struct {
 
 // loadStage creates an ONNX Runtime session for a stage, which is all or part of a model's graph. Each session has its
 // own threads and its own optimised copy of the weights.
-func (t target) loadStage(s stage, how runSettings) (network *onnx.DynamicAdvancedSession, err error) {
-	load := func() {
-		var options *onnx.SessionOptions
-		if options, err = t.sessionOptions(how.threads, how.affinity, how.fastInt8); err != nil {
-			return
-		}
-		defer func() { _ = options.Destroy() }()
-		network, err = onnx.NewDynamicAdvancedSessionWithONNXData(s.bytes, s.inputs, s.outputs, options)
+func (t target) loadStage(s stage, how runSettings) (*onnx.DynamicAdvancedSession, error) {
+	options, err := t.sessionOptions(how.threads, how.affinity, how.fastInt8)
+	if err != nil {
+		return nil, t.markLost(err)
 	}
-	if t.Provider == provider.OpenVINO {
-		keepSignalStack(load)
-	} else {
-		load()
-	}
+	defer func() { _ = options.Destroy() }()
+	network, err := onnx.NewDynamicAdvancedSessionWithONNXData(s.bytes, s.inputs, s.outputs, options)
 	return network, t.markLost(err)
 }
 
@@ -115,8 +114,6 @@ func (t target) appendProvider(o *onnx.SessionOptions) error {
 		return appendCUDA(o, t.selector, options)
 	case provider.WebGPU:
 		return appendWebGPU(o, t.selector, options)
-	case provider.OpenVINO:
-		return appendOpenVINO(o, t.selector, options)
 	}
 	return nil
 }

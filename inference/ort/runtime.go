@@ -14,6 +14,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -24,6 +25,9 @@ type Config struct {
 	// Library is the path of libonnxruntime. The default is $ASSAY_ONNXRUNTIME_LIB or, if that is unset, a search of
 	// the executable's directory and then the system's library path.
 	Library string
+	// OpenVINO is the path of libopenvino_c. The default is $ASSAY_OPENVINO_LIB or, if that is unset, what
+	// `assayd runtime install openvino` has put beside ONNX Runtime.
+	OpenVINO string
 	// AllowSoftware lets WebGPU use an adapter that emulates a GPU on the processor.
 	AllowSoftware bool
 	// ProviderOptions contains the options for each execution provider, keyed by provider and then by option name.
@@ -43,6 +47,8 @@ type Runtime struct {
 	// discover maps each execution provider to a function that lists the provider's devices. Each list is cached, and
 	// is never empty.
 	discover map[string]func() []device
+	// openVINO loads OpenVINO when it is first called.
+	openVINO func() (*openvino.Core, error)
 	closed   atomic.Bool
 }
 
@@ -84,6 +90,7 @@ func New(config Config, log *slog.Logger) (*Runtime, error) {
 		host:    thisHost(),
 		options: options,
 	}
+	r.openVINO = sync.OnceValues(r.loadOpenVINO)
 	r.discover = map[string]func() []device{
 		provider.CPU:      sync.OnceValue(r.cpuDevices),
 		provider.CUDA:     sync.OnceValue(r.cudaDevices),
@@ -167,26 +174,11 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, t target, o inferen
 	if err != nil {
 		return nil, err
 	}
-	file, err := models.ReadSelfContained(graph)
-	if err != nil {
+	variant, _ := m.Manifest.Variant(o.Variant)
+	if t, err = r.forVariant(t, variant); err != nil {
 		return nil, err
 	}
-	declared := models.InfoOf(file)
-	// The file may not declare all tensor shapes, so ask ONNX Runtime. That loads the weights a second time, so skip it
-	// for models trained by Assay, which always declare them.
-	if _, isTaught := file.Backbone(); !isTaught {
-		info, err := readGraphInfo(graph)
-		if err != nil {
-			return nil, err
-		}
-		fillUnknownShapes(info.Outputs, declared.Outputs)
-		declared.Inputs = info.Inputs
-		declared.Outputs = info.Outputs
-	}
-	if err := m.Manifest.Check(declared); err != nil {
-		return nil, err
-	}
-	loaded, err := adapt(graph, declared, m.Manifest)
+	loaded, err := readGraph(graph, m.Manifest)
 	if err != nil {
 		return nil, err
 	}
@@ -202,10 +194,36 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, t target, o inferen
 		return nil, ctx.Err()
 	case errors.Is(err, inspection.ErrDeviceLost):
 		return nil, err
+	case t.isOpenVINOOnCPU():
+		return nil, fmt.Errorf("%w: OpenVINO cannot run it: %w", inspection.ErrUnavailable, err)
 	case t.Provider == provider.CPU: // the CPU can run any valid graph, so the graph must be invalid
 		return nil, fmt.Errorf("%w: ONNX Runtime cannot run the graph: %w", inspection.ErrInvalid, err)
 	}
 	return nil, fmt.Errorf("%w: %s cannot run the graph: %w", inspection.ErrUnavailable, t.ID, err)
+}
+
+// readGraph checks a graph against its manifest, and adapts it.
+func readGraph(graph []byte, m models.Manifest) (loadedGraph, error) {
+	file, err := models.ReadSelfContained(graph)
+	if err != nil {
+		return loadedGraph{}, err
+	}
+	declared := models.InfoOf(file)
+	// The file may not declare all tensor shapes, so ask ONNX Runtime. That loads the weights a second time, so skip it
+	// for models trained by Assay, which always declare them.
+	if _, isTaught := file.Backbone(); !isTaught {
+		info, err := readGraphInfo(graph)
+		if err != nil {
+			return loadedGraph{}, err
+		}
+		fillUnknownShapes(info.Outputs, declared.Outputs)
+		declared.Inputs = info.Inputs
+		declared.Outputs = info.Outputs
+	}
+	if err := m.Check(declared); err != nil {
+		return loadedGraph{}, err
+	}
+	return adapt(graph, declared, m)
 }
 
 // readGraphInfo asks the runtime for the graph's inputs and outputs.

@@ -31,11 +31,16 @@ type Session struct {
 	networks map[int]network
 	// parallel is a copy of the model that uses several threads for each run. It may be nil.
 	parallel network
+	// compiled and compiledParallel take the places of networks and parallel if OpenVINO runs the graph. The key is the
+	// batch size.
+	compiled         map[int]*compiledGraph
+	compiledParallel *compiledGraph
 	// affinity pins the threads of the multi-threaded copy of the model to CPU cores. It may be nil.
 	affinity  *cpuAffinity
 	manifest  models.Manifest
 	sizes     []int          // supported batch sizes
 	ranks     map[string]int // number of axes of each graph input
+	images    []string       // the graph's names for the manifest's inputs
 	outputs   []string       // output names, in the order in which Run returns them
 	fallbacks []string
 	declared  map[string][]int64 // shapes of the graph's outputs
@@ -68,11 +73,13 @@ func newSession(
 		target:   t,
 		graph:    graph,
 		networks: map[int]network{},
+		compiled: map[int]*compiledGraph{},
 		poolSize: o.MaxLeases,
 		declared: graph.declaredShapes(),
 		dynamic:  graph.dynamicOutputs(m.Manifest),
 		shapes:   map[int][]onnx.Shape{},
 		free:     map[int][]*tensors{},
+		images:   graph.images,
 		outputs:  slices.Sorted(maps.Values(m.Manifest.Output.Tensors)),
 	}
 	s.stages = s.split()
@@ -85,11 +92,54 @@ func newSession(
 }
 
 func (s *Session) prepare(ctx context.Context, o inference.OpenOptions) error {
-	if s.target.Provider == provider.OpenVINO {
-		if err := checkForOpenVINO(s.graph.info); err != nil {
-			return err
+	load := s.loadNetworks
+	if s.target.openVINO != nil {
+		load = s.loadCompiled
+	}
+	if err := load(ctx, o); err != nil {
+		return err
+	}
+	for _, size := range s.sizes {
+		if err := errors.Join(ctx.Err(), s.warm(ctx, size, o)); err != nil {
+			return fmt.Errorf("warm up batch of %d: %w", size, err)
 		}
 	}
+	for _, g := range s.compiled {
+		s.weights.Own += g.bytes()
+	}
+	s.weights.Own += s.compiledParallel.bytes()
+	return nil
+}
+
+// loadCompiled is like loadNetworks for OpenVINO. The warm-up compiles the graph for each batch size.
+func (s *Session) loadCompiled(ctx context.Context, o inference.OpenOptions) (err error) {
+	if err := checkForOpenVINO(s.graph.info); err != nil {
+		return err
+	}
+	if s.target.isOpenVINOOnCPU() {
+		if err := checkForSaturation(s.graph); err != nil {
+			return err
+		}
+		// Each batch size would need a copy of the weights for each worker, and batches gain little on a CPU.
+		s.sizes = s.sizes[:1]
+	}
+	if err := s.probeBatchSupport(ctx, s.graph.info, o); err != nil {
+		return fmt.Errorf("try a batch of 2: %w", err)
+	}
+	for size, g := range s.compiled {
+		if !slices.Contains(s.sizes, size) {
+			g.destroy()
+			delete(s.compiled, size)
+		}
+	}
+	if o.IntraOpThreads > 1 && s.target.isOpenVINOOnCPU() {
+		s.compiledParallel, err = s.compile(s.sizes[0], 1, o.IntraOpThreads)
+	}
+	return err
+}
+
+// loadNetworks loads the graph into ONNX Runtime, and finds out which batch sizes it supports.
+func (s *Session) loadNetworks(ctx context.Context, o inference.OpenOptions) error {
 	if err := s.loadNetwork(s.sizes[0]); err != nil {
 		return err
 	}
@@ -103,15 +153,7 @@ func (s *Session) prepare(ctx context.Context, o inference.OpenOptions) error {
 	if err := s.probeBatchSupport(ctx, s.graph.info, o); err != nil {
 		return fmt.Errorf("try a batch of 2: %w", err)
 	}
-	if err := s.dropUnusedNetworks(); err != nil {
-		return err
-	}
-	for _, size := range s.sizes {
-		if err := errors.Join(ctx.Err(), s.warm(ctx, size, o)); err != nil {
-			return fmt.Errorf("warm up batch of %d: %w", size, err)
-		}
-	}
-	return nil
+	return s.dropUnusedNetworks()
 }
 
 // networkKey returns the key in s.networks for a batch size. The key is 0 if all batch sizes share one network.
@@ -124,6 +166,9 @@ func (s *Session) networkKey(size int) int {
 
 // loadNetwork loads the network that runs batches of the given size. It does nothing if that network is already loaded.
 func (s *Session) loadNetwork(size int) error {
+	if s.target.openVINO != nil {
+		return s.compileOnce(size)
+	}
 	key := s.networkKey(size)
 	if s.networks[key] != nil {
 		return nil
@@ -135,6 +180,25 @@ func (s *Session) loadNetwork(size int) error {
 	s.networks[key] = network
 	return nil
 }
+
+// compileOnce is like loadNetwork for OpenVINO. On the CPU, each worker gets a request of its own.
+func (s *Session) compileOnce(size int) error {
+	if s.compiled[size] != nil {
+		return nil
+	}
+	requests := 1
+	if s.target.isOpenVINOOnCPU() {
+		requests = s.poolSize
+	}
+	g, err := s.compile(size, requests, 1)
+	if err == nil {
+		s.compiled[size] = g
+	}
+	return err
+}
+
+// runsParallel reports whether the session has a copy of the model that uses several threads.
+func (s *Session) runsParallel() bool { return s.parallel != nil || s.compiledParallel != nil }
 
 // dropUnusedNetworks frees the networks for batch sizes that the session will not use. Those networks were loaded only
 // to test whether the model supports batches.
@@ -197,9 +261,12 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 			return fmt.Errorf("%w: %s: take %d out of batch_sizes", inspection.ErrInvalid, fault, size)
 		}
 	}
+	if err := first.warmOtherRequests(ctx, o); err != nil {
+		return err
+	}
 	shapes := first.fixedShapes()
 	// Warm up the multi-threaded network too. It only ever runs the smallest batch size.
-	if s.parallel != nil && size == s.sizes[0] {
+	if s.runsParallel() && size == s.sizes[0] {
 		_, failed, err := first.schedule(ctx, o, o.IntraOpThreads)
 		if err := errors.Join(failed, err); err != nil {
 			return err
@@ -240,7 +307,7 @@ func (s *Session) Lease(size int) (inference.Batch, error) {
 		}
 	}
 	t.markUsed()
-	if s.parallel != nil {
+	if s.runsParallel() {
 		return parallelTensors{t}, nil
 	}
 	return t, nil
@@ -294,6 +361,10 @@ func (s *Session) destroy() error {
 	for _, network := range s.networks {
 		err = errors.Join(err, network.destroy())
 	}
+	for _, g := range s.compiled {
+		g.destroy()
+	}
+	s.compiledParallel.destroy()
 	return errors.Join(err, s.parallel.destroy())
 }
 

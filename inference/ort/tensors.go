@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -27,6 +28,10 @@ type tensors struct {
 	fixed   []onnx.Value
 	owned   []onnx.Value // outputs that the runtime allocated in the last run
 	outputs []decode.Output
+	// compiled takes the place of network if OpenVINO runs the graph.
+	compiled *compiledGraph
+	// bound describes the inputs and the preallocated outputs to OpenVINO.
+	bound []openvino.Tensor
 	// usedBytes is what these tensors contribute to Session.usedTensorBytes.
 	usedBytes int64
 }
@@ -36,23 +41,21 @@ var _ inference.Batch = (*tensors)(nil)
 // newTensors allocates a batch's inputs, and those outputs whose shapes are known.
 func newTensors(s *Session, size int, shapes []onnx.Shape) (*tensors, error) {
 	t := &tensors{
-		session: s,
-		network: s.networks[s.networkKey(size)],
-		size:    size,
-		fixed:   make([]onnx.Value, len(s.outputs)),
-		outputs: make([]decode.Output, len(s.outputs)),
+		session:  s,
+		network:  s.networks[s.networkKey(size)],
+		compiled: s.compiled[size],
+		size:     size,
+		fixed:    make([]onnx.Value, len(s.outputs)),
+		outputs:  make([]decode.Output, len(s.outputs)),
 	}
-	for _, in := range s.manifest.Inputs {
-		if err := t.addInput(in); err != nil {
-			t.destroy()
-			return nil, err
-		}
+	err := t.addInputs()
+	if err == nil && t.compiled != nil {
+		err = t.addCompiledOutputs()
+		shapes = nil
 	}
-	for _, k := range s.manifest.Constants {
-		if err := t.addConstant(k); err != nil {
-			t.destroy()
-			return nil, err
-		}
+	if err != nil {
+		t.destroy()
+		return nil, err
 	}
 	for i, shape := range shapes {
 		if shape == nil {
@@ -70,7 +73,21 @@ func newTensors(s *Session, size int, shapes []onnx.Shape) (*tensors, error) {
 	return t, nil
 }
 
-func (t *tensors) addInput(in models.Input) error {
+func (t *tensors) addInputs() error {
+	for i, in := range t.session.manifest.Inputs {
+		if err := t.addInput(in, t.session.images[i]); err != nil {
+			return err
+		}
+	}
+	for _, k := range t.session.manifest.Constants {
+		if err := t.addConstant(k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *tensors) addInput(in models.Input, nameInGraph string) error {
 	n := int64(t.size)
 	c := int64(in.Channels())
 	h := int64(in.Height)
@@ -100,6 +117,7 @@ func (t *tensors) addInput(in models.Input) error {
 		return fmt.Errorf("input %q %v: %w", in.Name, shape, err)
 	}
 	t.slabs = append(t.slabs, b)
+	t.bound = append(t.bound, openvino.Tensor{Name: nameInGraph, Type: openVINOType(in.Type), Shape: shape, Data: b})
 	t.inputs = append(t.inputs, v)
 	return nil
 }
@@ -134,6 +152,9 @@ func (t *tensors) Inputs() [][]byte { return t.slabs }
 
 // Run implements inference.Batch.
 func (t *tensors) Run() ([]decode.Output, error) {
+	if t.compiled != nil {
+		return t.runCompiled(t.compiled)
+	}
 	return t.run(t.network)
 }
 
@@ -144,6 +165,9 @@ var _ inference.ParallelBatch = parallelTensors{}
 
 // RunParallel implements inference.ParallelBatch.
 func (t parallelTensors) RunParallel() ([]decode.Output, error) {
+	if t.compiled != nil {
+		return t.runCompiled(t.session.compiledParallel)
+	}
 	restore := t.session.affinity.pinCaller()
 	defer restore()
 	return t.run(t.session.parallel)
@@ -238,6 +262,7 @@ func (t *tensors) destroy() {
 	t.session.usedTensorBytes.Add(-t.usedBytes)
 	t.usedBytes = 0
 	t.inputs = nil
+	t.bound = nil
 	t.fixed = nil
 	t.memory = nil
 	t.slabs = nil

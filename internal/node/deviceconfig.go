@@ -23,6 +23,7 @@ func (n *Node) deviceConfig() inference.DeviceConfig {
 	c := n.cfg.Models
 	return inference.DeviceConfig{
 		List:       n.runtime.Select(c.Providers),
+		CPU:        n.runtime.CPU(),
 		Auto:       provider.IsAuto(c.Providers),
 		RunTimeout: c.RunTimeout,
 	}

@@ -49,10 +49,7 @@ func isExactNode(n []byte, int8s map[string][]byte) bool {
 	if op == "QLinearConv" && isDepthwise(n, weights) {
 		return true
 	}
-	values := []byte(stringField(weights, tensorRawDataField))
-	return len(values) > 0 && !slices.ContainsFunc(values, func(b byte) bool {
-		return int8(b) > maxExactWeight || int8(b) < -maxExactWeight
-	})
+	return fitsSevenBits(weights)
 }
 
 // isDepthwise reports whether a convolution filters each channel separately. Such a convolution has several groups,

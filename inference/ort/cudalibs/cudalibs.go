@@ -1,5 +1,5 @@
-// Package cudalibs names the files that ONNX Runtime's CUDA provider needs, and checks an installation of them.
-// It neither downloads nor loads them.
+// Package cudalibs names the files that CUDA and OpenVINO need, and checks an installation of them. It neither downloads
+// nor loads them.
 //
 // An installation lies in the folder of libonnxruntime, because ONNX Runtime looks for its providers only there:
 //
@@ -8,10 +8,11 @@
 //	libonnxruntime_providers_cuda.so   -> cuda-1.31.1-0a1b2c3d/libonnxruntime_providers_cuda.so
 //	cuda-1.31.1-0a1b2c3d/              all libraries and licences
 //
-// See docs/adr/0061.
+// OpenVINO has a folder beside these, such as openvino-2026.5.1-0a1b2c3d, and no links. See docs/adr/0061.
 package cudalibs
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -29,19 +30,43 @@ const (
 	Provider = "libonnxruntime_providers_cuda.so"
 )
 
-// Remedy says how to get a usable installation.
+// Remedy says how to get a usable installation of CUDA.
 const Remedy = "run `sudo assayd runtime install cuda`, then restart the node"
 
-// ErrNotInstalled means that Assay has not installed CUDA in a folder. Someone may still have put ONNX Runtime's CUDA
-// libraries there by other means.
-var ErrNotInstalled = errors.New("CUDA is not installed")
+// ErrNotInstalled means that Assay has not installed a runtime in a folder. Someone may still have put ONNX Runtime's
+// CUDA libraries there by other means.
+var ErrNotInstalled = errors.New("not installed")
 
-// Release is a set of compatible CUDA libraries, packaged as Python wheels.
+// Release is a set of compatible libraries of CUDA or of OpenVINO, packaged as Python wheels.
 type Release struct {
+	// OpenVINO is OpenVINO's version. It is empty in a release of CUDA.
+	OpenVINO string
 	// ONNXRuntime is the version of ONNX Runtime that the CUDA provider needs. The version must match exactly, because
 	// the provider uses a private interface of the runtime.
 	ONNXRuntime string
 	Wheels      []Wheel
+}
+
+// Name returns the word that selects the release in `assayd runtime`: cuda or openvino.
+func (r Release) Name() string { return strings.ToLower(r.Title()) }
+
+// Title returns the release's name for a sentence.
+func (r Release) Title() string {
+	if r.OpenVINO != "" {
+		return "OpenVINO"
+	}
+	return "CUDA"
+}
+
+// Remedy says how to get a usable installation.
+func (r Release) Remedy() string { return strings.Replace(Remedy, "cuda", r.Name(), 1) }
+
+// Links returns the libraries that need a symlink, in the order in which the links are created.
+func (r Release) Links() []string {
+	if r.OpenVINO != "" {
+		return nil
+	}
+	return []string{Bridge, Provider}
 }
 
 // Wheel is a ZIP archive on PyPI.
@@ -69,7 +94,7 @@ func (w Wheel) Project() string {
 
 // InstalledName returns the file name under which f is installed. A licence file gets the project's name as a prefix.
 func (w Wheel) InstalledName(f File) string {
-	if f.isLibrary() {
+	if f.isLibrary() || path.Ext(f.Path) == ".json" {
 		return path.Base(f.Path)
 	}
 	return w.Project() + "." + path.Base(f.Path)
@@ -83,13 +108,18 @@ func (r Release) Folder() string {
 	for _, w := range r.Wheels {
 		fmt.Fprintln(digest, w.SHA256, w.Files)
 	}
-	return fmt.Sprintf("cuda-%s-%x", r.ONNXRuntime, digest.Sum(nil)[:4])
+	return fmt.Sprintf("%s-%s-%x", r.Name(), cmp.Or(r.OpenVINO, r.ONNXRuntime), digest.Sum(nil)[:4])
 }
 
-var folderPattern = regexp.MustCompile(`^cuda-[0-9.]+-[0-9a-f]{8}$`)
+var folderPattern = regexp.MustCompile(`^(cuda|openvino)-[0-9.]+-[0-9a-f]{8}$`)
 
 // IsFolder reports whether name has the format returned by Release.Folder.
 func IsFolder(name string) bool { return folderPattern.MatchString(name) }
+
+// HasKindOf reports whether the named folder belongs to some version of this runtime.
+func (r Release) HasKindOf(folder string) bool {
+	return IsFolder(folder) && strings.HasPrefix(folder, r.Name()+"-")
+}
 
 // LinkedFolder returns the release folder that the symlink dir/name points into, or "" if there is no such symlink.
 func LinkedFolder(dir, name string) string {
@@ -115,12 +145,14 @@ func (r Release) Dependencies(dir string) []string {
 }
 
 // Check verifies that this release is completely installed in dir, and is compatible with the given version of ONNX
-// Runtime. If nothing is installed, it returns ErrNotInstalled after a single system call. Every error includes a
-// remedy.
+// Runtime. If nothing is installed, it returns ErrNotInstalled. Every error includes a remedy.
 func (r Release) Check(dir, onnxRuntime string) error {
+	if r.OpenVINO != "" {
+		return r.checkOpenVINO(dir)
+	}
 	installed := LinkedFolder(dir, Provider)
 	if installed == "" {
-		return fmt.Errorf("%w in %s: %s", ErrNotInstalled, dir, Remedy)
+		return fmt.Errorf("CUDA is %w in %s: %s", ErrNotInstalled, dir, Remedy)
 	}
 	if err := r.CheckRuntime(onnxRuntime); err != nil {
 		return err
@@ -136,7 +168,7 @@ func (r Release) Check(dir, onnxRuntime string) error {
 
 // CheckRuntime returns an error if the given version of ONNX Runtime is incompatible with this release's CUDA provider.
 func (r Release) CheckRuntime(version string) error {
-	if version == r.ONNXRuntime {
+	if version == r.ONNXRuntime || r.OpenVINO != "" {
 		return nil
 	}
 	return fmt.Errorf(
@@ -156,10 +188,10 @@ func (r Release) CheckFiles(dir string) error {
 			file := filepath.Join(folder, w.InstalledName(f))
 			info, err := os.Stat(file)
 			if err != nil {
-				return fmt.Errorf("%w: %s", err, Remedy)
+				return fmt.Errorf("%w: %s", err, r.Remedy())
 			}
 			if info.Size() != f.Size {
-				return fmt.Errorf("%s has %d bytes instead of %d: %s", file, info.Size(), f.Size, Remedy)
+				return fmt.Errorf("%s has %d bytes instead of %d: %s", file, info.Size(), f.Size, r.Remedy())
 			}
 		}
 	}

@@ -1,6 +1,5 @@
-// Package cudainstall installs ONNX Runtime's CUDA provider and NVIDIA's libraries from Python wheels with pinned
-// digests. Package cudalibs describes the installed layout. This package does not load the libraries or depend on a
-// running node.
+// Package cudainstall installs CUDA or OpenVINO from Python wheels with pinned digests. Package cudalibs describes the
+// installed layout. This package does not load the libraries or depend on a running node.
 package cudainstall
 
 import (
@@ -12,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/dustin/go-humanize"
@@ -20,14 +20,14 @@ import (
 	"github.com/assay-vision/assay/internal/scratch"
 )
 
-// staging is the folder in which an installation is assembled. Nodes never load libraries from it.
-const staging = "cuda-partial"
+// staging returns the folder in which an installation is assembled. Nodes never load libraries from it.
+func staging(r cudalibs.Release) string { return r.Name() + "-partial" }
 
-// spareBytes is the disk space that installing CUDA must leave free, because a running node may be storing results on
+// spareBytes is the disk space that an installation must leave free, because a running node may be storing results on
 // the same disk.
 const spareBytes = 1e9
 
-// Installer installs one version of the CUDA libraries.
+// Installer installs one version of a runtime's libraries.
 type Installer struct {
 	Release cudalibs.Release
 	Source  Source
@@ -49,7 +49,7 @@ func (in Installer) Install(ctx context.Context, dir string) (changed bool, err 
 		return false, err
 	}
 	defer unlock()
-	if err := checkNoForeignProvider(dir); err != nil {
+	if err := checkNoForeignProvider(dir, in.Release); err != nil {
 		return false, err
 	}
 	changed = in.Release.Check(dir, in.Release.ONNXRuntime) != nil
@@ -58,11 +58,11 @@ func (in Installer) Install(ctx context.Context, dir string) (changed bool, err 
 			return false, err
 		}
 	}
-	return changed, removeFolders(dir, in.Release.Folder())
+	return changed, removeFolders(dir, in.Release, in.Release.Folder())
 }
 
 func (in Installer) replace(ctx context.Context, dir string) error {
-	work := filepath.Join(dir, staging)
+	work := filepath.Join(dir, staging(in.Release))
 	if err := os.RemoveAll(work); err != nil { // left over from an interrupted run
 		return err
 	}
@@ -85,7 +85,7 @@ func (in Installer) replace(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	for _, name := range []string{cudalibs.Bridge, cudalibs.Provider} {
+	for _, name := range in.Release.Links() {
 		link := filepath.Join(work, name)
 		if err := os.Symlink(filepath.Join(folder, name), link); err != nil {
 			return err
@@ -170,14 +170,14 @@ func (in Installer) Download(ctx context.Context, dir string) error {
 	return syncDir(dir)
 }
 
-// Remove deletes all CUDA installations that Assay made in dir. It leaves a manually installed provider alone.
-func Remove(dir string) error {
+// Remove deletes all versions of a runtime that Assay has installed in dir. It leaves a manually installed provider alone.
+func Remove(dir string, r cudalibs.Release) error {
 	unlock, err := lock(dir)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	for _, name := range []string{cudalibs.Provider, cudalibs.Bridge} {
+	for _, name := range slices.Backward(r.Links()) {
 		if cudalibs.LinkedFolder(dir, name) == "" {
 			continue
 		}
@@ -185,7 +185,7 @@ func Remove(dir string) error {
 			return err
 		}
 	}
-	return removeFolders(dir, "")
+	return removeFolders(dir, r, "")
 }
 
 func (in Installer) fetch(ctx context.Context, w cudalibs.Wheel, path string) error {
@@ -271,8 +271,8 @@ func lock(dir string) (unlock func(), err error) {
 	return func() { _ = d.Close() }, nil
 }
 
-func checkNoForeignProvider(dir string) error {
-	for _, name := range []string{cudalibs.Bridge, cudalibs.Provider} {
+func checkNoForeignProvider(dir string, r cudalibs.Release) error {
+	for _, name := range r.Links() {
 		path := filepath.Join(dir, name)
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) && cudalibs.LinkedFolder(dir, name) == "" {
 			return fmt.Errorf("%s was not installed by Assay: move it away, or go on using it", path)
@@ -281,15 +281,15 @@ func checkNoForeignProvider(dir string) error {
 	return nil
 }
 
-// removeFolders deletes the staging folder in dir, and every installed CUDA version except the one in the folder
+// removeFolders deletes a runtime's staging folder in dir, and every installed version except the one in the folder
 // `keep`.
-func removeFolders(dir, keep string) error {
+func removeFolders(dir string, r cudalibs.Release, keep string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		if name := e.Name(); name == staging || cudalibs.IsFolder(name) && name != keep {
+		if name := e.Name(); name == staging(r) || r.HasKindOf(name) && name != keep {
 			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 				return err
 			}

@@ -244,7 +244,7 @@ func TestInstallMendsWhatANodeRefuses(t *testing.T) {
 	}{
 		"killed while unpacking": {func(dir, folder string) error {
 			return errors.Join(os.Remove(filepath.Join(dir, cudalibs.Provider)),
-				os.Rename(folder, filepath.Join(dir, staging)))
+				os.Rename(folder, filepath.Join(dir, staging(cudalibs.Release{}))))
 		}, true},
 		"killed before the last link": {func(dir, _ string) error {
 			return os.Remove(filepath.Join(dir, cudalibs.Provider))
@@ -279,7 +279,7 @@ func TestSecondInstallerIsRefused(t *testing.T) {
 	f.Progress = func(cudalibs.Wheel) io.WriteCloser {
 		_, err := second.Install(t.Context(), dir)
 		wantError(t, err, "wait until it ends")
-		wantError(t, Remove(dir), "wait until it ends")
+		wantError(t, Remove(dir, f.Release), "wait until it ends")
 		return discard{io.Discard}
 	}
 	f.install(t, dir)
@@ -292,14 +292,14 @@ func TestForeignFilesAreLeftAlone(t *testing.T) {
 	before := tree(t, dir)
 	_, err := f.Install(t.Context(), dir)
 	must(t, err)
-	must(t, Remove(dir))
+	must(t, Remove(dir, f.Release))
 	wantTree(t, dir, before)
 
 	must(t, os.Symlink("cuda-13.0/"+cudalibs.Provider, filepath.Join(dir, cudalibs.Provider)))
 	before = tree(t, dir)
 	_, err = f.Install(t.Context(), dir)
 	wantError(t, err, "was not installed by Assay")
-	must(t, Remove(dir))
+	must(t, Remove(dir, f.Release))
 	wantTree(t, dir, before)
 	if err := f.check(dir); !errors.Is(err, cudalibs.ErrNotInstalled) {
 		t.Errorf("got %v, want ErrNotInstalled, so that the node tries that provider", err)
@@ -389,4 +389,37 @@ func TestStalledDownloadEnds(t *testing.T) {
 			wantError(t, err, "no data for 5m")
 		})
 	}
+}
+
+func TestOpenVINOIsInstalledReplacedAndRemovedBesideCUDA(t *testing.T) {
+	dir := t.TempDir()
+	install := func(f *fixture) {
+		t.Helper()
+		if changed, err := f.Install(t.Context(), dir); err != nil || !changed {
+			t.Fatalf("install %s: got %v, %v", f.Release.Folder(), changed, err)
+		}
+	}
+	openVINO := func(version string) *fixture {
+		f := newFixture(t, version)
+		f.Release = cudalibs.Release{OpenVINO: version}
+		f.addWheel(t, "openvino", "libs/"+cudalibs.OpenVINOLibrary, "libs/cache.json")
+		return f
+	}
+	cuda, old, current := newFixture(t, "2.0"), openVINO("2025.1"), openVINO("2026.1")
+	install(cuda)
+	if err := current.check(dir); !errors.Is(err, cudalibs.ErrNotInstalled) {
+		t.Errorf("beside CUDA alone: got %v, want ErrNotInstalled", err)
+	}
+	install(old)
+	wantError(t, current.check(dir), "another version of Assay: run `sudo assayd runtime install openvino`")
+	install(current)
+	must(t, current.check(dir))
+	must(t, os.Remove(filepath.Join(dir, current.Release.Folder(), "cache.json")))
+	wantError(t, current.check(dir), "install openvino")
+	install(current)
+	must(t, Remove(dir, current.Release))
+	if err := old.check(dir); !errors.Is(err, cudalibs.ErrNotInstalled) {
+		t.Errorf("after the removal: got %v, want ErrNotInstalled", err)
+	}
+	must(t, cuda.check(dir))
 }

@@ -30,6 +30,17 @@ func Need(t testing.TB, missing error) {
 	t.Skip(missing)
 }
 
+// OpenVINO returns the path of the libopenvino_c that tests use. A node has it if $ASSAY_OPENVINO_LIB names it.
+func OpenVINO() string { return os.Getenv("ASSAY_TEST_OPENVINO_LIB") }
+
+// LacksOpenVINO returns an error for Need if the library that OpenVINO names is not installed.
+func LacksOpenVINO() error {
+	if _, err := os.Stat(OpenVINO()); err != nil {
+		return errors.New("this test needs OpenVINO: run `scripts/setup.sh openvino`, and load scripts/env.sh")
+	}
+	return nil
+}
+
 // DataDir returns the folder with the real images and models that are kept outside the repository. The folder is
 // $INSPECTION_DATA if set, and otherwise ../shared/data from the repository's root. It might not exist. DataDir also
 // disables Go's test cache.

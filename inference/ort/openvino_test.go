@@ -1,0 +1,247 @@
+package ort
+
+import (
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"golang.org/x/sys/cpu"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/openvino"
+	"github.com/assay-vision/assay/inference/ort/cudalibs"
+	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
+	"github.com/assay-vision/assay/models"
+)
+
+// inOpenVINO returns m with a variant "ov", which runs the file in OpenVINO.
+func inOpenVINO(m *models.Model, file string, precision models.Precision) *models.Model {
+	return withManifest(m, func(m *models.Manifest) {
+		v := models.Variant{Name: "ov", File: file, Runtime: models.OpenVINO, Precision: precision}
+		m.Variants = append(slices.Clone(m.Variants), v)
+	})
+}
+
+func openWith(t *testing.T, r *Runtime, m *models.Model, o inference.OpenOptions) *Session {
+	t.Helper()
+	s, err := r.Open(t.Context(), m, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s.(*Session)
+}
+
+func largestDifference(a, b []float32) (d float64) {
+	if len(a) != len(b) {
+		return math.Inf(1)
+	}
+	for i := range a {
+		d = max(d, math.Abs(float64(a[i]-b[i])))
+	}
+	return d
+}
+
+// Each worker's batch has its own image, so an answer that is read from another request's memory would be noticed.
+func TestOpenVINOGivesEachWorkerARequestAndTheAnswersOfONNXRuntime(t *testing.T) {
+	testenv.Need(t, testenv.LacksOpenVINO())
+	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
+	m := inOpenVINO(steel(t, 1, 2), models.GraphFile, "")
+	reference := openWith(t, r, m, inference.OpenOptions{})
+	s := openWith(t, r, m, inference.OpenOptions{Variant: "ov", MaxLeases: 2, IntraOpThreads: 2})
+	if s.Device() != provider.CPU || !slices.Equal(s.BatchSizes(), []int{1}) || len(s.Fallbacks()) > 0 {
+		t.Errorf(
+			"got %s, batches of %v and %q; want the CPU and single images",
+			s.Device(),
+			s.BatchSizes(),
+			s.Fallbacks(),
+		)
+	}
+	graph, _ := m.Graph()
+	if got := len(s.compiled[1].all); got != 2 || s.Memory().Own < 3*int64(len(graph)) {
+		t.Errorf(
+			"%d requests count %d bytes; want two and the parallel one, each with its weights",
+			got,
+			s.Memory().Own,
+		)
+	}
+	var workers sync.WaitGroup
+	for worker := range uint64(3) {
+		workers.Go(func() {
+			answer := func(b inference.Batch, run func() ([]decode.Output, error)) []float32 {
+				for i := range b.Inputs()[0] {
+					b.Inputs()[0][i] = byte(uint64(i) * (3 + 14*worker) % 61)
+				}
+				outs, err := run()
+				if err != nil {
+					t.Error(err)
+					return nil
+				}
+				return outs[0].Data
+			}
+			exact, b := lease(t, reference, 1), lease(t, s, 1).(inference.ParallelBatch)
+			defer exact.Release()
+			defer b.Release()
+			want := answer(exact, exact.Run)
+			for _, run := range []func() ([]decode.Output, error){b.Run, b.RunParallel, b.Run} {
+				if got := answer(b, run); !(largestDifference(got, want) < 1e-4) {
+					t.Errorf("worker %d: got %v, want %v", worker, got, want)
+				}
+			}
+		})
+	}
+	workers.Wait()
+}
+
+func TestOpenVINOComputesInBFloat16OnlyWhereTheProcessorHasIt(t *testing.T) {
+	testenv.Need(t, testenv.LacksOpenVINO())
+	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
+	m := inOpenVINO(steel(t, 1), models.GraphFile, models.PrecisionBFloat16)
+	if !r.CPU().OpenVINO {
+		t.Fatalf("the CPU is %+v, want OpenVINO", r.CPU())
+	}
+	if !r.CPU().BFloat16 {
+		_, err := r.Open(t.Context(), m, inference.OpenOptions{Variant: "ov"})
+		if !errors.Is(err, inspection.ErrUnavailable) || !mentions(err, "needs a processor with bfloat16") {
+			t.Errorf("got %v, want ErrUnavailable with the reason", err)
+		}
+		return
+	}
+	want, _ := noiseScores(openWith(t, r, m, inference.OpenOptions{}), 1)
+	got, err := noiseScores(openWith(t, r, m, inference.OpenOptions{Variant: "ov"}), 1)
+	if err != nil || slices.Equal(got, want) || !(largestDifference(got, want) < 0.1) {
+		t.Errorf("got %v, %v; want %v with rounding errors", got, err, want)
+	}
+}
+
+func TestOpenVINOIsToldThePrecisionAndTheThreads(t *testing.T) {
+	for _, c := range []struct {
+		device    string
+		precision models.Precision
+		options   map[string]string
+		key, want string
+	}{
+		{"CPU", "", map[string]string{"precision": "FP16"}, "INFERENCE_PRECISION_HINT", "f32"},
+		{"CPU", models.PrecisionInt8, nil, "INFERENCE_PRECISION_HINT", "f32"},
+		{"CPU", models.PrecisionBFloat16, nil, "INFERENCE_PRECISION_HINT", "bf16"},
+		{"CPU", "", nil, "INFERENCE_NUM_THREADS", "8"},
+		{"CPU", "", map[string]string{"num_of_threads": "3"}, "INFERENCE_NUM_THREADS", "3"},
+		{"GPU.1", "", map[string]string{"precision": "ACCURACY"}, "EXECUTION_MODE_HINT", "ACCURACY"},
+		{"GPU", "", map[string]string{"precision": "FP16"}, "INFERENCE_PRECISION_HINT", "f16"},
+	} {
+		on := target{device: device{selector: c.device}, precision: c.precision, options: c.options}
+		if got := on.openVINOProperties(8)[c.key]; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestOpenVINORefusesEightBitWeightsWithoutVNNI(t *testing.T) {
+	testenv.Need(t, testenv.LacksOpenVINO())
+	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
+	m := inOpenVINO(steel(t, 1), "model.int8.onnx", models.PrecisionInt8)
+	s, err := r.Open(t.Context(), m, inference.OpenOptions{Variant: "ov"})
+	if err == nil {
+		defer s.Close()
+	}
+	saturates := runtime.GOARCH == "amd64" && !cpu.X86.HasAVX512VNNI && !cpu.X86.HasAVXVNNI
+	if refused := err != nil && mentions(err, "saturate"); refused != saturates {
+		t.Errorf("got %v on a processor that saturates: %v", err, saturates)
+	}
+}
+
+// OpenVINO's GPUs take the same path as this stand-in, which is OpenVINO's CPU under a selector that adds nothing.
+func TestOpenVINOCompilesEachBatchSizeForAnAccelerator(t *testing.T) {
+	testenv.Need(t, testenv.LacksOpenVINO())
+	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
+	m := steel(t, 1, 3)
+	want, _ := noiseScores(openWith(t, r, m, inference.OpenOptions{}), 1)
+	card := device{inspection.Device{ID: "openvino:GPU", Provider: provider.OpenVINO}, openvino.CPU + ".0"}
+	s, err := r.open(t.Context(), m, r.target(card), inference.OpenOptions{MaxLeases: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if len(s.compiled) != 2 || len(s.compiled[3].all) != 1 {
+		t.Fatalf("got %v, want one request for each of the sizes 1 and 3", s.compiled)
+	}
+	if got, err := noiseScores(s, 3); err != nil || !(largestDifference(got, want) < 1e-4) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
+func TestAVariantForOpenVINOSaysHowToInstallIt(t *testing.T) {
+	r := newRuntime(t, Config{})
+	r.openVINO = func() (*openvino.Core, error) { return nil, cudalibs.ErrNotInstalled }
+	_, err := r.Open(t.Context(), inOpenVINO(steel(t, 1), models.GraphFile, ""), inference.OpenOptions{Variant: "ov"})
+	if !errors.Is(err, inspection.ErrUnavailable) || !mentions(err, "assayd runtime install openvino") {
+		t.Errorf("got %v, want ErrUnavailable with the command", err)
+	}
+	if got := describe(r.Select([]string{provider.CPU})); got != "cpu" || r.CPU().OpenVINO {
+		t.Errorf("got %s, want only a CPU without OpenVINO", got)
+	}
+}
+
+func TestAnOpenVINOThatDoesNotLoadIsReported(t *testing.T) {
+	r := newRuntime(t, Config{OpenVINO: filepath.Join(t.TempDir(), "libopenvino_c.so")})
+	got := describe(r.Select([]string{provider.CPU}))
+	if !strings.HasPrefix(got, "cpu, openvino=OpenVINO does not load: ") || r.CPU().OpenVINO {
+		t.Errorf("got %s, want the CPU and the reason", got)
+	}
+}
+
+func TestTestsUseThePinnedOpenVINO(t *testing.T) {
+	script, err := os.ReadFile(filepath.Join(testenv.Root(), "scripts", "openvino.sh"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, architecture := range []string{"amd64", "arm64"} {
+		if release, _ := cudalibs.PinnedOpenVINO(
+			architecture,
+		); !strings.Contains(
+			string(script),
+			release.Wheels[0].SHA256,
+		) {
+			t.Errorf("scripts/openvino.sh fetches another wheel for %s", architecture)
+		}
+	}
+}
+
+// The graphs have rows that vary from run to run, outputs of other types than float32, and constant inputs.
+func TestOpenVINORunsOddExportsLikeONNXRuntime(t *testing.T) {
+	testenv.Need(t, testenv.LacksOpenVINO())
+	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
+	const detections = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels"
+	for name, m := range map[string]*models.Model{
+		"found": export(t, "found", "image", 4, 4, foundOutput, "batch_sizes: [1, 2]"),
+		"types": export(t, "types", "x", 2, 2, detections+", count: count}}"),
+		"sizes": export(t, "sizes", "images", 2, 2, detections+"}, box_unit: pixel}", "constants: [{name: more, "+
+			"type: float32, values: [0.25]}, {name: orig_target_sizes, type: int64, values: [640, 480]}]"),
+	} {
+		m = inOpenVINO(m, models.GraphFile, "")
+		exact := lease(t, openWith(t, r, m, inference.OpenOptions{}), 1)
+		b := lease(t, openWith(t, r, m, inference.OpenOptions{Variant: "ov"}), 1)
+		for _, dark := range []int{1, 0, 3, 2} {
+			pixels := slices.Repeat([]float32{1}, len(b.Inputs()[0])/4)
+			copy(pixels, slices.Repeat([]float32{0.25}, dark))
+			want := run(t, exact, pixels)
+			for i, got := range run(t, b, pixels) {
+				if !slices.Equal(got.Shape, want[i].Shape) || got.Name != want[i].Name ||
+					got.DynamicRows != want[i].DynamicRows || !(largestDifference(got.Data, want[i].Data) < 1e-3) {
+					t.Errorf("%s with %d dark pixels: got %+v, want %+v", name, dark, got, want[i])
+				}
+			}
+		}
+		exact.Release()
+		b.Release()
+	}
+}
