@@ -238,7 +238,7 @@ func TestDriverOfOpenVINOLeavesTheSignalStack(t *testing.T) {
 	library := requireEnv(t, "ASSAY_TEST_OPENVINO_LIB")
 	for start := range 20 {
 		t.Run(fmt.Sprint(start), func(t *testing.T) {
-			if !inChild(t, LibraryEnv+"="+library) {
+			if !inChild(t, OpenVINOEnv+"="+library) {
 				return
 			}
 			runtime.LockOSThread()
@@ -257,7 +257,7 @@ func TestDriverOfOpenVINOLeavesTheSignalStack(t *testing.T) {
 }
 
 func TestDriverOfOpenVINOUsesTheNamedDevice(t *testing.T) {
-	if !inChild(t, LibraryEnv+"="+requireEnv(t, "ASSAY_TEST_OPENVINO_LIB")) {
+	if !inChild(t, OpenVINOEnv+"="+requireEnv(t, "ASSAY_TEST_OPENVINO_LIB")) {
 		return
 	}
 	options := map[string]map[string]string{provider.OpenVINO: {"num_of_threads": "1", "precision": "FP32"}}
@@ -291,5 +291,22 @@ func TestDriverThatGeneratesCodeIsRefusedInTheSandbox(t *testing.T) {
 	got := describe(newRuntime(t, Config{AllowSoftware: true}).Select([]string{"webgpu"}))
 	if !strings.Contains(got, "MemoryDenyWriteExecute=no") {
 		t.Errorf("got %q, want the adapter refused", got)
+	}
+}
+
+// OpenVINO would crash a node under the same rule, unless the installer has lifted it.
+func TestDriverOfOpenVINOIsRefusedInTheSandbox(t *testing.T) {
+	if err := unix.Prctl(unix.PR_GET_MDWE, 0, 0, 0, 0); err != nil {
+		t.Skip("needs Linux 6.3")
+	}
+	if !inChild(t, OpenVINOEnv+"="+requireEnv(t, "ASSAY_TEST_OPENVINO_LIB")) {
+		return
+	}
+	if err := unix.Prctl(unix.PR_SET_MDWE, unix.PR_MDWE_REFUSE_EXEC_GAIN, 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	got := describe(newRuntime(t, Config{}).Select([]string{"cpu"}))
+	if !strings.Contains(got, "MemoryDenyWriteExecute=no") {
+		t.Errorf("got %q, want OpenVINO refused", got)
 	}
 }

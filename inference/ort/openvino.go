@@ -96,7 +96,9 @@ func (r *Runtime) forVariant(t target, v models.Variant) (_ target, err error) {
 }
 
 // isOpenVINOOnCPU reports whether OpenVINO runs the session on the caller's thread.
-func (t target) isOpenVINOOnCPU() bool { return t.openVINO != nil && t.selector == openvino.CPU }
+func (t target) isOpenVINOOnCPU() bool {
+	return t.openVINO != nil && (t.ID == provider.CPU || t.ID == provider.OpenVINO+":"+openvino.CPU)
+}
 
 // checkForOpenVINO returns an error for a graph that OpenVINO 2026.5 is known to compute incorrectly. The model's golden
 // set may not catch this, because only some defects are affected: very fine ones (see

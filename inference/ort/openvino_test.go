@@ -148,7 +148,7 @@ func TestOpenVINOIsToldThePrecisionAndTheThreads(t *testing.T) {
 func TestOpenVINORefusesEightBitWeightsWithoutVNNI(t *testing.T) {
 	testenv.Need(t, testenv.LacksOpenVINO())
 	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
-	m := inOpenVINO(steel(t, 1), "model.int8.onnx", models.PrecisionInt8)
+	m := inOpenVINO(eightBits(t, "eight-bits"), models.GraphFile, models.PrecisionInt8)
 	s, err := r.Open(t.Context(), m, inference.OpenOptions{Variant: "ov"})
 	if err == nil {
 		defer s.Close()
@@ -157,15 +157,17 @@ func TestOpenVINORefusesEightBitWeightsWithoutVNNI(t *testing.T) {
 	if refused := err != nil && mentions(err, "saturate"); refused != saturates {
 		t.Errorf("got %v on a processor that saturates: %v", err, saturates)
 	}
+	sevenBits := inOpenVINO(steel(t, 1), "model.int8.onnx", models.PrecisionInt8)
+	openWith(t, r, sevenBits, inference.OpenOptions{Variant: "ov"})
 }
 
-// OpenVINO's GPUs take the same path as this stand-in, which is OpenVINO's CPU under a selector that adds nothing.
+// OpenVINO's GPUs take the same path as this stand-in, which is OpenVINO's CPU under the ID of a GPU.
 func TestOpenVINOCompilesEachBatchSizeForAnAccelerator(t *testing.T) {
 	testenv.Need(t, testenv.LacksOpenVINO())
 	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
 	m := steel(t, 1, 3)
 	want, _ := noiseScores(openWith(t, r, m, inference.OpenOptions{}), 1)
-	card := device{inspection.Device{ID: "openvino:GPU", Provider: provider.OpenVINO}, openvino.CPU + ".0"}
+	card := device{inspection.Device{ID: "openvino:GPU", Provider: provider.OpenVINO}, openvino.CPU}
 	s, err := r.open(t.Context(), m, r.target(card), inference.OpenOptions{MaxLeases: 3})
 	if err != nil {
 		t.Fatal(err)
