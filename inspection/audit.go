@@ -20,6 +20,13 @@ type Actor struct {
 	From string `json:"From"`
 }
 
+// These prefixes begin the name of an actor who has used a key or a client certificate. An account's name has no prefix,
+// so the key "erik" cannot be taken for the account "erik".
+const (
+	ActorKey         = "key:"
+	ActorCertificate = "certificate:"
+)
+
 // The roles of actors without a credential.
 const (
 	RoleSystem    = "system"    // a node that acts by itself
@@ -177,7 +184,7 @@ func ParseAuditHead(s string) (AuditHead, error) {
 // AuditQuery filters the audit log. A field with its zero value does not restrict the result.
 type AuditQuery struct {
 	Action       string // a full action such as "recipe.change", or only its noun, "recipe"
-	Actor        string
+	Actor        string // a name without a prefix also matches the key and the certificate of that name
 	Subject      string
 	Since, Until time.Time // Until is exclusive
 	Overrides    bool      // select only entries that overrode a rule

@@ -71,7 +71,17 @@ func (c *evaluation) refuseFor(reason Reason, cause Problem) {
 
 // beyondLimit describes a property of the image that is outside its limit. The format takes the value and the limit.
 func beyondLimit(code ProblemCode, format string, value, limit float64) Problem {
-	return Problemf(code, format, value, limit).With("value", *Rounded(value, 2)).With("limit", limit)
+	return Problemf(code, format, value, limit).Prefixed(plainCauses[code]).
+		With("value", *Rounded(value, 2)).With("limit", limit)
+}
+
+// plainCauses introduce the figures of beyondLimit for a reader who does not know the recipe's keys.
+var plainCauses = map[ProblemCode]string{
+	CauseTooDark:     "the image is too dark: ",
+	CauseTooBright:   "the image is too bright: ",
+	CauseLowContrast: "the image has too little contrast: ",
+	CauseBlurred:     "the image is blurred: ",
+	CauseNoisy:       "the image is too noisy: ",
 }
 
 // cause returns the cause of the refusal to report, or the zero Problem. It omits the text, which is part of the
@@ -119,7 +129,7 @@ func refusalDetails(rs []refusal) []string {
 		out = append(out, r.problem.Text)
 	}
 	if more := len(rs) - maxRefusalDetails; more > 0 {
-		out = append(out, fmt.Sprintf("and %d more refusals", more))
+		out = append(out, fmt.Sprintf("and %d more causes", more))
 	}
 	return out
 }

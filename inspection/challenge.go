@@ -223,11 +223,11 @@ func (m ChallengePart) explainMiss(
 	case verdict == Pass:
 		return ChallengeWrong, "the bad challenge part got PASS"
 	case m.Region == "":
-		return ChallengeWrong, fmt.Sprintf("the bad challenge part got %s, but no model called a defect: %s",
+		return ChallengeWrong, fmt.Sprintf("the bad challenge part got %s, but no model found a defect: %s",
 			verdict, called)
 	case m.Value == "":
 		return ChallengeWrong, fmt.Sprintf(
-			"the bad challenge part got %s, but nothing was called in region %s by its own check: %s",
+			"the bad challenge part got %s, but nothing was found in region %s by its own check: %s",
 			verdict,
 			m.Region,
 			called,

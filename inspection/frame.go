@@ -201,6 +201,8 @@ type Frame struct {
 	// Expiry is the expiry date of the frame's lot, such as 2029-01-31, or empty. The receiving node takes the date
 	// from the station's job order.
 	Expiry string `json:"Expiry,omitzero"`
+	// Fields are the frame's own fields. The receiving node adds those of the station's job order.
+	Fields Fields `json:"Fields,omitzero"`
 	// Window says where a belt's part lay, and is nil for any other frame. The receiving node copies it from the image's
 	// file, so that the result has it even if the image is not kept.
 	Window *BeltWindow `json:"Window,omitzero"`

@@ -3,6 +3,7 @@ package inspection
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -23,6 +24,8 @@ type JobOrder struct {
 	Expected int `json:"Expected"`
 	// Expiry is the lot's expiry date, such as 2029-01-31, or empty. The next order never inherits the expiry.
 	Expiry string `json:"Expiry,omitzero"`
+	// Fields apply to every frame that does not state a field of the same name. The next order never inherits them.
+	Fields Fields `json:"Fields,omitzero"`
 	// Selection identifies the PLC's recipe selection that created this order. It is 0 if the order did not come from a
 	// PLC.
 	Selection int `json:"Selection"`
@@ -34,6 +37,9 @@ type JobOrder struct {
 	// By and Peer are the requester's name and network address.
 	By   string `json:"By"`
 	Peer string `json:"Peer"`
+
+	// Base is the Count of the order that the requester has seen, or nil if the requester does not say. It is not stored.
+	Base *int `json:"-"`
 }
 
 // Contradicts reports whether the job order forbids using the named recipe, because it requires another. It returns
@@ -44,7 +50,25 @@ func (o JobOrder) Contradicts(recipe string) bool {
 
 // IsEmpty reports whether the order has no content. An empty order ends the station's current job.
 func (o JobOrder) IsEmpty() bool {
-	return o.Lot == "" && o.WorkOrder == "" && o.Product == "" && o.Recipe == "" && o.Expected == 0
+	return o.Lot == "" && o.WorkOrder == "" && o.Product == "" && o.Recipe == "" && o.Expected == 0 && o.Fields == ""
+}
+
+// CheckBase returns an error that wraps ErrStale if the station's job has changed since o.Base. `earlier` lists the
+// station's orders, latest first. An order that has only repeated the job, as an MES may do each minute, is no change.
+func (o JobOrder) CheckBase(earlier []JobOrder) error {
+	if o.Base == nil {
+		return nil
+	}
+	var current JobOrder
+	if len(earlier) > 0 {
+		current = earlier[0]
+	}
+	isSeen := func(e JobOrder) bool { return e.Count == *o.Base && e.auditText() == current.auditText() }
+	if *o.Base == current.Count || slices.ContainsFunc(earlier, isSeen) {
+		return nil
+	}
+	return fmt.Errorf("%w: %q has meanwhile set lot %q and recipe %q in order %d: read the job order again",
+		ErrStale, current.By, current.Lot, current.Recipe, current.Count)
 }
 
 // KeepRecipe lets an order without a recipe inherit the previous order's recipe. `earlier` lists the station's orders,
@@ -139,6 +163,7 @@ func (o JobOrder) Fill(f *Frame) {
 			*s.of = s.value
 		}
 	}
+	f.Fields = f.Fields.Or(o.Fields)
 	if f.Lot == o.Lot {
 		f.Expiry = o.Expiry
 	}
@@ -199,6 +224,9 @@ func (o JobOrder) auditText() string {
 		o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected)
 	if o.Expiry != "" {
 		text += fmt.Sprintf("expiry: %q\n", o.Expiry)
+	}
+	for name, value := range o.Fields.All() {
+		text += fmt.Sprintf("field.%s: %q\n", name, value)
 	}
 	return text
 }

@@ -321,7 +321,7 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool {
 		return other.Class == d.Class && other.Box == d.Box
 	})
-	c.call(d, fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
+	c.call(d, fmt.Sprintf("the part does not clearly look good: it scores %.3f, and min_ignored_score is %g",
 		ignored, c.recipe.MinIgnoredScore))
 }
 
@@ -379,7 +379,7 @@ func (c *evaluation) suppressOverlaps(limit float64) {
 // checkMaxDefects checks the frame's total number of defects against the recipe's max_defects.
 func (c *evaluation) checkMaxDefects() {
 	if limit := c.recipe.MaxDefects; limit > 0 && len(c.called) > limit {
-		c.exceeded = append(c.exceeded, fmt.Sprintf("%d defects were called, max_defects is %d", len(c.called), limit))
+		c.exceeded = append(c.exceeded, fmt.Sprintf("%d defects are more than the %d allowed", len(c.called), limit))
 	}
 	slices.Sort(c.exceeded)
 }
@@ -394,7 +394,7 @@ func (c *evaluation) checkMaxCounts(called []Defect) {
 	for k, n := range counts {
 		if rule, _ := c.recipe.Tool(k.tool).Rule(k.class); rule.MaxCount > 0 && n > rule.MaxCount {
 			c.exceeded = append(c.exceeded,
-				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, k.class, rule.MaxCount))
+				fmt.Sprintf("%d of %s are more than the %d allowed", n, plantName(k.class, rule.Labels), rule.MaxCount))
 		}
 	}
 }
@@ -405,13 +405,8 @@ func (c *evaluation) ruling() Ruling {
 	out := Ruling{Source: SourceModel}
 	var details []string
 	if len(c.called) > 0 {
-		worst := c.called[0]
-		verdicts = append(verdicts, worst.Verdict)
-		details = append(
-			details,
-			fmt.Sprintf("%d called, first %s at score %.3f asks for %s",
-				len(c.called), worst.Class, worst.Score, worst.Verdict),
-		)
+		verdicts = append(verdicts, c.called[0].Verdict)
+		details = append(details, c.recipe.describeDefects(c.called))
 	}
 	details = append(details, c.notes[:min(len(c.notes), maxRefusalDetails)]...)
 	if len(c.exceeded) > 0 {

@@ -201,7 +201,7 @@ func TestJudgeVerdict(t *testing.T) {
 			Fail,
 			SourceModel,
 			ReasonDefect,
-			"asks for FAIL",
+			"1 defect found: short (score 0.600)",
 		},
 		{"ignored class", boardRecipe(), observationOf(at("dust", 1)), Pass, SourceModel, ReasonNone, ""},
 		{
@@ -408,7 +408,7 @@ func TestJudgeCounts(t *testing.T) {
 			[]Candidate{at("scratch", 0.5), at("scratch", 0.5), at("scratch", 0.4)},
 			Fail,
 			ReasonCount,
-			"3 of class scratch were called, its max_count is 2",
+			"3 of scratch are more than the 2 allowed",
 		},
 		{
 			"one more that is not called",
@@ -429,14 +429,14 @@ func TestJudgeCounts(t *testing.T) {
 			[]Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.4), at("scratch", 0.4)},
 			Fail,
 			ReasonCount,
-			"4 defects were called, max_defects is 3",
+			"4 defects are more than the 3 allowed",
 		},
 		{
 			"one more, and one rejects",
 			[]Candidate{at("short", 0.4), at("short", 0.4), at("short", 0.9), at("scratch", 0.4)},
 			Fail,
 			ReasonCount,
-			"max_defects is 3",
+			"more than the 3 allowed",
 		},
 	}
 	for _, tt := range tests {
@@ -620,7 +620,7 @@ func TestJudgeLongListOfRefusals(t *testing.T) {
 		cs[i] = at("short", math.NaN())
 	}
 	got := boardRecipe().Judge(observationOf(cs...))
-	if got.Verdict != Undetermined || !strings.Contains(got.Detail, "and 4995 more refusals") ||
+	if got.Verdict != Undetermined || !strings.Contains(got.Detail, "and 4995 more causes") ||
 		len(got.Detail) > 1000 {
 		t.Errorf("got %v with a detail of %d bytes: %q", got.Verdict, len(got.Detail), got.Detail)
 	}

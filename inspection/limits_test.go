@@ -77,7 +77,7 @@ func TestAnEmptyImageIsNotCalledBlurred(t *testing.T) {
 			t.Errorf("%s: got %q (%s), want %q", name, got.Cause.Code, got.Detail, c.want)
 		}
 	}
-	const want = "contrast 2.00 is below min_contrast 25"
+	const want = "the image has too little contrast: contrast 2.00 is below min_contrast 25"
 	if got := LimitsFor(good, ImageNeeds{NeedsPart: true}).Violation(measured(100, 2, 10)); got != want {
 		t.Errorf("got %q, want only %q", got, want)
 	}

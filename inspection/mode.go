@@ -14,9 +14,14 @@ type Mode string
 const (
 	ModeProduction Mode = "production"
 	ModeSetup      Mode = "setup"
-	// ModeRemoved hides a station. If the station is used again, it reappears in production mode, like a new station.
+	// ModeRemoved retires a station, whose results and findings stay. If the station is used again, it reappears in
+	// production mode, like a new station.
 	ModeRemoved Mode = "removed"
 )
+
+// NoRecipe stands in for the recipe's name in a frame of a station that has no recipe yet. Such a frame is recorded as
+// UNDETERMINED, and its image can be used to teach the first product. No real recipe can have this name.
+const NoRecipe = "(none)"
 
 // Retention limits for frames taken in setup mode.
 const (
@@ -40,6 +45,9 @@ type ModeChange struct {
 	At      time.Time `json:"At"`
 	By      string    `json:"By"`
 	Reason  string    `json:"Reason"`
+	// Base is the Since of the latest change that the requester has seen, or nil if the requester does not say. It is not
+	// stored.
+	Base *Instant `json:"-"`
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that c breaks, or nil.
@@ -53,6 +61,15 @@ func (c ModeChange) Validate() error {
 		return fmt.Errorf("%w: reason is empty: say why the mode changes, for the audit log", ErrInvalid)
 	}
 	return cmp.Or(ValidName("line", c.Line), ValidName("station", c.Station))
+}
+
+// CheckBase returns an error that wraps ErrStale if c is based on another change than the station's latest one.
+func (c ModeChange) CheckBase(latest ModeChange) error {
+	if c.Base == nil || *c.Base == latest.Since {
+		return nil
+	}
+	return fmt.Errorf("%w: %q has meanwhile changed the mode to %s: look at the station again",
+		ErrStale, latest.By, cmp.Or(latest.Mode, ModeProduction))
 }
 
 // AuditEntry describes the change.

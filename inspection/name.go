@@ -18,7 +18,10 @@ const controlPictures = '\u2400'
 //
 // It trims trailing white space and NULs. Other control characters become their Unicode symbols (GS ␝, RS ␞, EOT ␄).
 // They must be kept, because GS1 and ISO 15434 barcodes use them as separators.
-func CleanName(s string) string {
+func CleanName(s string) string { return cleanText(s, func(rune) bool { return false }) }
+
+// cleanText is CleanName, except that it keeps the control characters for which `keep` is true.
+func cleanText(s string, keep func(rune) bool) string {
 	if !utf8.ValidString(s) {
 		// Leave invalid UTF-8 for ValidName to refuse. Repairing the string could make two different names equal.
 		return s
@@ -28,7 +31,7 @@ func CleanName(s string) string {
 	})
 	return strings.Map(func(r rune) rune {
 		switch {
-		case r < ' ':
+		case r < ' ' && !keep(r):
 			return controlPictures + r
 		case r == '\x7f':
 			return '\u2421'

@@ -17,6 +17,8 @@ type Query struct {
 	Recipe       string `json:"Recipe"`
 	Model        string `json:"Model"`
 	ModelVersion string `json:"ModelVersion"`
+	// Field selects the results that have one of the plant's fields. See ParseFieldFilter.
+	Field Fields `json:"Field,omitempty"`
 	// DefectClass matches a defect that any judgement reported, or a class that an operator chose.
 	DefectClass string `json:"DefectClass"`
 	// Verdicts is compared with the effective verdict, after dispositions.

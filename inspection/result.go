@@ -253,4 +253,6 @@ type Answer struct {
 	// Duplicate is true if the node knows that an earlier frame had the same image and serial, so that this frame makes
 	// no new part.
 	Duplicate bool
+	// Warning says why one of the frame's fields was dropped. It is usually empty.
+	Warning string
 }

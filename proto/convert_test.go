@@ -36,6 +36,10 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 	case reflect.TypeFor[inspection.ProductID]():
 		v.Set(reflect.ValueOf(rapid.MapOfN(rapid.String(), rapid.String(), 1, 3).Draw(t, path)))
 		return
+	case reflect.TypeFor[inspection.Fields]():
+		fields, _ := inspection.NewFields(map[string]string{"cavity": rapid.StringMatching(`[a-z=<]*`).Draw(t, path)})
+		v.Set(reflect.ValueOf(fields))
+		return
 	case reflect.TypeFor[inspection.Problem]():
 		// A problem is either zero, or has a code.
 		if code := rapid.String().Draw(t, path); code != "" {
@@ -144,6 +148,7 @@ func TestRoundTrips(t *testing.T) {
 	t.Run("Frame", func(t *testing.T) {
 		roundTrip(t, func(f *inspection.Frame) {
 			key = f.Key
+			f.Window = nil // It is read from the image's file.
 			f.Capture = inspection.Capture{}
 			f.Calibration = 0 // A camera cannot send Calibration, Expiry or LocalTime.
 			f.Expiry = ""
@@ -161,6 +166,7 @@ func TestRoundTrips(t *testing.T) {
 		}
 		roundTrip(t, func(j *job) {
 			j.Frame.Capture = inspection.Capture{}
+			j.Frame.Window = nil
 			j.Frame.Attempt = max(j.Frame.Attempt, 1)
 			j.Frame.Budget = max(j.Frame.Budget, 0)
 			j.Priority %= 3

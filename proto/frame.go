@@ -70,6 +70,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		CameraSerial:   f.CameraSerial,
 
 		DeliberateRepeat: f.DeliberateRepeat,
+		Fields:           f.Fields.Map(),
 	}
 }
 
@@ -78,6 +79,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 //   - A missing attempt number defaults to 1.
 //   - A missing format is taken from the image's signature, unless the header describes raw pixels.
 //   - A missing recipe stays empty. The caller fills it in from the stream's Hello message.
+//   - A faulty field of the plant is dropped. inspection.NewFields says why.
 //   - A time budget that has run out becomes one nanosecond, because zero would select the recipe's default budget.
 func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.Buffer) inspection.Frame {
 	key.Seq = h.GetSeq()
@@ -112,6 +114,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 
 		DeliberateRepeat: h.GetDeliberateRepeat(),
 	}
+	f.Fields, _ = inspection.NewFields(h.GetFields())
 	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {
 		f.Image.Format = inspection.SniffFormat(image.Bytes())
 	}
@@ -147,6 +150,7 @@ func FromAnswer(a inspection.Answer) *assayv1.Answer {
 		Recorded:  a.Recorded,
 		Repeated:  a.Repeated,
 		Duplicate: a.Duplicate,
+		Warning:   a.Warning,
 	}
 }
 
@@ -162,6 +166,7 @@ func ToAnswer(key inspection.FrameKey, a *assayv1.Answer) inspection.Answer {
 		Recorded:  a.GetRecorded(),
 		Repeated:  a.GetRepeated(),
 		Duplicate: a.GetDuplicate(),
+		Warning:   a.GetWarning(),
 	}
 }
 

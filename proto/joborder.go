@@ -26,5 +26,6 @@ func FromJobOrder(o inspection.JobOrder) *assayv1.JobOrder {
 		Peer:       o.Peer,
 		RecipeKept: o.RecipeKept,
 		Expiry:     o.Expiry,
+		Fields:     o.Fields.Map(),
 	}
 }

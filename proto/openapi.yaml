@@ -34,6 +34,13 @@ paths:
           description: Another way to give `idempotency_key`.
           schema:
             type: string
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3. Repeat it for up to 16 fields.
+          schema:
+            type: array
+            items:
+              type: string
         - name: recipe
           in: query
           description: The name of the recipe that judges the image.
@@ -303,6 +310,11 @@ paths:
             type: array
             items:
               type: string
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+          schema:
+            type: string
         - name: page_size
           in: query
           description: 1 to 1000; 0 means 100.
@@ -422,6 +434,11 @@ paths:
             type: array
             items:
               type: string
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+          schema:
+            type: string
         - name: details
           in: query
           description: Include each part's defects, codes and measurements in Part.details. A response is then limited to 100 parts.
@@ -773,6 +790,82 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Redeliver
+  /v1/webhooks:
+    post:
+      tags:
+        - Parts
+      description: Adds a webhook that receives the parts from now on, and returns its new signing secret. No call shows the secret again. Returns ALREADY_EXISTS if a consumer has the name.
+      operationId: addWebhook
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AddWebhookRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AddWebhookResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Add webhook
+  /v1/webhooks/remove:
+    post:
+      tags:
+        - Parts
+      description: Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+      operationId: removeWebhook
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveWebhookRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveWebhookResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove webhook
   /v1/job:
     get:
       tags:
@@ -845,6 +938,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1025,6 +1120,11 @@ paths:
           description: Leaves out the known parts that are used to test a station (challenge parts).
           schema:
             type: boolean
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+          schema:
+            type: string
         - name: page_size
           in: query
           description: 1 to 1000; 0 means 100.
@@ -1263,6 +1363,11 @@ paths:
           description: Leaves out the known parts that are used to test a station (challenge parts).
           schema:
             type: boolean
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+          schema:
+            type: string
       responses:
         "200":
           description: OK
@@ -1486,6 +1591,67 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get image view
+  /v1/results/{id}/marked:
+    get:
+      tags:
+        - Images
+      description: Returns a result's image with its defects drawn in, as JPEG, for example for an MES or a mail. It shows the defects that count now, so it changes when an operator dismisses a defect or marks a missed one.
+      operationId: getMarkedImage
+      parameters:
+        - name: id
+          in: path
+          description: 'The result id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+        - name: width
+          in: query
+          description: The greatest width in px, 1 to 4096. The image is never enlarged.
+          schema:
+            type: integer
+            format: int32
+            minimum: 1
+            maximum: 4096
+        - name: box
+          in: query
+          description: 'The area to return, as x1,y1,x2,y2 in image pixels. Default: the whole image.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get marked image
   /v1/results/{id}/tiles/{level}/{place}:
     get:
       tags:
@@ -3611,6 +3777,11 @@ paths:
           description: Set this together with `line` to get one station with all its details. An unknown station returns NOT_FOUND.
           schema:
             type: string
+        - name: retired
+          in: query
+          description: List the retired stations instead of the others.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -3636,7 +3807,7 @@ paths:
     post:
       tags:
         - Stations
-      description: Creates a station, which starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if any recorded result refers to it.
+      description: Creates a station, or brings back a retired one. It starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if it was never retired and a recorded result refers to it.
       operationId: createStation
       requestBody:
         content:
@@ -3699,6 +3870,8 @@ paths:
           $ref: '#/components/responses/NotFound'
         "409":
           $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3712,7 +3885,7 @@ paths:
     post:
       tags:
         - Stations
-      description: Removes a station that was created by mistake. FAILED_PRECONDITION if it has a camera, a PLC or a result.
+      description: 'Retires a station: it leaves the list, and its job order and its alarms end. Its results stay, and its findings stop their parts until a person ends them. FAILED_PRECONDITION if it has a camera or a PLC.'
       operationId: removeStation
       requestBody:
         content:
@@ -3737,6 +3910,8 @@ paths:
           $ref: '#/components/responses/NotFound'
         "409":
           $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4375,6 +4550,11 @@ paths:
           description: Leaves out the known parts that are used to test a station (challenge parts).
           schema:
             type: boolean
+        - name: field
+          in: query
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+          schema:
+            type: string
         - name: view
           in: query
           description: Matches the frames of this view.
@@ -9905,6 +10085,32 @@ components:
           nullable: true
       required:
         - addition
+    AddWebhookRequest:
+      type: object
+      properties:
+        name:
+          type: string
+          description: The consumer's name. Required.
+        url:
+          type: string
+          description: The receiver's http:// or https:// address, without a query. Required.
+        alarms:
+          type: boolean
+          description: Send alarms too.
+        reason:
+          type: string
+          description: For the audit log. Required.
+        by:
+          type: string
+          description: The requester's name. If the caller has a credential, the credential's name is used instead.
+    AddWebhookResponse:
+      type: object
+      properties:
+        secret:
+          type: string
+          description: 'The secret with which the receiver verifies each request, in the form of Standard Webhooks: "whsec_" and base64.'
+      required:
+        - secret
     Addon:
       type: object
       properties:
@@ -12331,6 +12537,10 @@ components:
         held:
           type: boolean
           description: True if the frame was put on hold, and the hold has not been undone. An operator may have reviewed the frame since.
+        verdict:
+          description: The frame's present verdict. A held frame is REVIEW until an operator decides, and then PASS or FAIL.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
       required:
         - resultId
         - kind
@@ -12342,6 +12552,7 @@ components:
         - view
         - received
         - held
+        - verdict
     ContainmentKind:
       description: |-
         Says why a frame is considered suspect.
@@ -13640,6 +13851,11 @@ components:
         expiry:
           type: string
           description: The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
+        fields:
+          type: object
+          additionalProperties:
+            type: string
+          description: The plant's own named texts, from the frame and from its job order.
         window:
           allOf:
             - $ref: '#/components/schemas/BeltWindow'
@@ -13662,6 +13878,7 @@ components:
         - localTime
         - cameraSettings
         - expiry
+        - fields
     FrameKey:
       type: object
       properties:
@@ -14968,6 +15185,11 @@ components:
         expiry:
           type: string
           description: The lot's expiry date, such as 2029-01-31. Empty if the order states none.
+        fields:
+          type: object
+          additionalProperties:
+            type: string
+          description: The plant's own named texts. Every frame gets those that it does not state itself.
       description: Says what a station is producing. Its values are used for any fields that a camera leaves empty in a frame.
       required:
         - line
@@ -14983,6 +15205,7 @@ components:
         - peer
         - recipeKept
         - expiry
+        - fields
     Judgement:
       type: object
       properties:
@@ -17029,6 +17252,11 @@ components:
             - $ref: '#/components/schemas/PartDetails'
           description: The part's defects, codes and measurements. They are always included in webhook, MQTT and file deliveries. API calls include them only on request.
           nullable: true
+        fields:
+          type: object
+          additionalProperties:
+            type: string
+          description: The plant's own named texts, from the part's frames and their job order. Each name keeps its first value.
       required:
         - id
         - line
@@ -17060,6 +17288,7 @@ components:
         - carrier
         - master
         - details
+        - fields
     PartBox:
       type: object
       properties:
@@ -18792,6 +19021,14 @@ components:
         by:
           type: string
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
+        reason:
+          type: string
+          description: For the audit log.
+        base:
+          type: string
+          description: As in SetStationModeRequest.
+          pattern: ^-?[0-9]+$
+          example: "17"
     RemoveStationResponse:
       type: object
       properties: {}
@@ -18834,6 +19071,20 @@ components:
           format: int32
       required:
         - removed
+    RemoveWebhookRequest:
+      type: object
+      properties:
+        name:
+          type: string
+        reason:
+          type: string
+          description: For the audit log. Required.
+        by:
+          type: string
+          description: The requester's name. If the caller has a credential, the credential's name is used instead.
+    RemoveWebhookResponse:
+      type: object
+      properties: {}
     Repair:
       type: object
       properties:
@@ -19461,6 +19712,9 @@ components:
         products:
           type: boolean
           description: Leaves out the known parts that are used to test a station (challenge parts).
+        field:
+          type: string
+          description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
       description: Empty fields match everything. All set fields must match.
     ResumeStationRequest:
       type: object
@@ -20080,6 +20334,15 @@ components:
         expiry:
           type: string
           description: 'The lot''s expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot.'
+        fields:
+          type: object
+          additionalProperties:
+            type: string
+          description: Up to 16 of the plant's own named texts, such as a mould's number. Every frame gets those that it does not state itself. The limits are those of FrameHeader.fields. The next order does not inherit them.
+        base:
+          type: integer
+          description: The `count` of the order that the requester has seen, or 0 if the station had none. If it is given, the call returns ABORTED instead of undoing a change that somebody else has made since.
+          format: int32
       example:
         lot: LOT-8
         workOrder: W-1
@@ -20151,6 +20414,11 @@ components:
         by:
           type: string
           description: The requester's name. If the caller has a credential, the credential's name is used instead.
+        base:
+          type: string
+          description: The Station.mode_revision that the requester has seen. If it is given, the call returns ABORTED instead of undoing a switch that somebody else has made since.
+          pattern: ^-?[0-9]+$
+          example: "17"
     SetStationModeResponse:
       type: object
       properties:
@@ -20409,6 +20677,14 @@ components:
             - $ref: '#/components/schemas/Problem'
           description: A machine-readable form of `reason`. Absent if there is no problem.
           nullable: true
+        modeRevision:
+          type: string
+          description: Changes whenever the station's mode changes. It is 0 if the mode has never been set.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        retired:
+          type: boolean
+          description: True if the station was retired after it had inspected parts, and has not been used since.
       description: A place of a line where parts are inspected.
       required:
         - line
@@ -20425,6 +20701,8 @@ components:
         - warning
         - codedWarning
         - problem
+        - modeRevision
+        - retired
     StationCamera:
       type: object
       properties:

@@ -42,6 +42,7 @@ func FromPart(run trace.Run) *assayv1.Part {
 		Retested:       run.Retested(),
 		Carrier:        run.Carrier,
 		Master:         run.IsChallengePart,
+		Fields:         run.Fields.Map(),
 	}
 }
 
@@ -114,6 +115,10 @@ func ToPartQuery(f *assayv1.PartFilter) (trace.RunQuery, error) {
 		if validOrZero(v, assayv1.Verdict_name) != v {
 			return q, fmt.Errorf("%w: verdicts has %d: use the numbers of assay.v1.Verdict", inspection.ErrInvalid, v)
 		}
+	}
+	var err error
+	if q.Field, err = inspection.ParseFieldFilter(f.GetField()); err != nil {
+		return q, err
 	}
 	if err := ValidTime("from", f.GetFrom()); err != nil {
 		return q, err

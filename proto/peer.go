@@ -59,6 +59,7 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 	job.Frame.Calibration = int(m.GetCalibration())
 	job.Frame.LocalTime = toLocalTime(m.GetLocalTime())
 	job.Frame.Expiry = m.GetExpiry()
+	job.Frame.Fields = inspection.RecordedFields(f.GetHeader().GetFields()) // They include those of the job order.
 	if left := toBudget(m.GetTimeLeft()); left > 0 {
 		job.Deadline = received.Add(left)
 	}

@@ -29,6 +29,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 			Calibration: int32(f.Calibration),
 			LocalTime:   FromLocalTime(f.LocalTime),
 			Expiry:      f.Expiry,
+			Fields:      f.Fields.Map(),
 
 			CameraSettings: string(f.CameraSettings),
 			Window:         fromBeltWindow(f.Window),
@@ -72,6 +73,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			Calibration: int(f.GetCalibration()),
 			LocalTime:   toLocalTime(f.GetLocalTime()),
 			Expiry:      f.GetExpiry(),
+			Fields:      inspection.RecordedFields(f.GetFields()),
 			Simulated:   m.GetSimulated(),
 			Image: inspection.Image{
 				Format:      image.Format,

@@ -122,8 +122,11 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 		}
 	}
 	msg := &assayv1.InspectRequest{}
-	if err := proto.Unmarshal(rest, msg); err != nil {
-		return err
+	if proto.Unmarshal(rest, msg) != nil {
+		markInvalidFields(rest, fieldsPath)
+		if err := proto.Unmarshal(rest, msg); err != nil {
+			return err
+		}
 	}
 	u.Msg = msg
 	u.Image = nil

@@ -30,6 +30,8 @@ type Run struct {
 	RecipeRevision          int
 	// OtherRecipe is the recipe of a later frame, if it differs from Recipe. It is usually empty.
 	OtherRecipe string
+	// Fields are the plant's fields of the run's frames. Each name keeps its first value.
+	Fields inspection.Fields
 
 	// Verdict is the part's overall verdict. It can be stricter than this run's own verdict, because unresolved
 	// findings from other runs count too.
@@ -191,7 +193,7 @@ func (run *Run) Frames() (n int) {
 // ShouldNotify reports whether webhooks and other consumers must be told that this run has changed. The argument
 // `before` is its previous state. The first notification is due when the run is complete or has timed out. Further
 // notifications are due when:
-//   - the verdict, completeness, serial or lot changes
+//   - the verdict, completeness, serial or lot changes, or a frame adds a field
 //   - a repair is recorded
 //   - the run had been replaced by another, but now counts again
 func (run *Run) ShouldNotify(before Run) bool {
@@ -199,8 +201,8 @@ func (run *Run) ShouldNotify(before Run) bool {
 		return false
 	}
 	return before.Event == 0 || run.Verdict != before.Verdict || run.Complete != before.Complete ||
-		run.Serial != before.Serial || run.Lot != before.Lot || before.Replaced && !run.Replaced ||
-		len(run.Repairs) > len(before.Repairs)
+		run.Serial != before.Serial || run.Lot != before.Lot || run.Fields != before.Fields ||
+		before.Replaced && !run.Replaced || len(run.Repairs) > len(before.Repairs)
 }
 
 // Merge adds the frames of r to `run`. It is used when the two runs turn out to be the same run.
@@ -208,6 +210,7 @@ func (run *Run) Merge(r Run) {
 	run.Order.merge(r.Order)
 	run.SerialInDoubt = run.SerialInDoubt || r.SerialInDoubt
 	run.Last = later(run.Last, r.Last)
+	run.Fields = run.Fields.Or(r.Fields)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
 		if run.OtherRecipe == "" && other != run.Recipe {
 			run.OtherRecipe = other
@@ -263,6 +266,8 @@ type RunQuery struct {
 	Recipe    string               `json:"Recipe"`
 	RunID     string               `json:"RunID"`
 	Verdicts  []inspection.Verdict `json:"Verdicts"`
+	// Field selects the runs that have one of the plant's fields. See inspection.ParseFieldFilter.
+	Field inspection.Fields `json:"Field,omitempty"`
 	// From and To select runs by the arrival time of their first frame. From is inclusive and To is exclusive.
 	From time.Time `json:"From"`
 	To   time.Time `json:"To"`

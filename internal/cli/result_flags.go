@@ -42,6 +42,7 @@ func (f *ResultFlags) Register(cmd *cobra.Command) {
 	} {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
 	}
+	flags.StringVar(&f.Filter.Field, "field", "", FieldFilterHelp)
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only these effective verdicts: PASS, FAIL, REVIEW, UNDETERMINED")
 	flags.BoolVar(&f.Filter.Open, "open", false, "only results that await review")
 	flags.BoolVar(&f.Filter.Held, "held", false, "only results that an operator held for an engineer, with the note")

@@ -75,6 +75,7 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	} {
 		f.StringVar(l.field, l.name, "", l.help+" of frames that state none")
 	}
+	RegisterFields(f, &src.Labels.Fields, "a field of the plant for frames that do not state it")
 }
 
 // Open opens the source that the flags and arguments specify. They must specify exactly one.

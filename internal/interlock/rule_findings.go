@@ -87,7 +87,7 @@ func describeFinding(f trace.UnresolvedFinding, serial string) string {
 	case inspection.FindingBad:
 		return "an operator marked " + where + " as bad"
 	default:
-		return where + " has a called defect"
+		return where + " has a defect"
 	}
 }
 

@@ -11,7 +11,7 @@ func TestRuleFindings(t *testing.T) {
 		{
 			name:   "a defect in an earlier run",
 			change: func(e *evidence) { inherit(e, inspection.FindingCalled) },
-			want:   "has a called defect: decide it on the review page, or record its repair",
+			want:   "has a defect: decide it on the review page, or record its repair",
 			veto:   Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
 		},
 		{
@@ -23,7 +23,7 @@ func TestRuleFindings(t *testing.T) {
 				f.Serial = e.Run.Serial
 				f.Recipe = "top"
 			},
-			want: `run 1 at line-1/aoi (product "top") has a called defect: decide it on the review page, or record ` +
+			want: `run 1 at line-1/aoi (product "top") has a defect: decide it on the review page, or record ` +
 				"its repair with 'assay parts repair' and then measure it again there; if that was another part with " +
 				"the same serial, set parts.serials_per_product",
 			veto: Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
@@ -52,7 +52,7 @@ func TestRuleFindings(t *testing.T) {
 		{
 			name:   "the camera does not wait for the other views",
 			change: func(e *evidence) { inherit(e, inspection.FindingCalled).AwaitsViews = true },
-			want:   "has a called defect",
+			want:   "has a defect",
 		},
 		{
 			name: "the repaired side has passed, and the other side is missing",

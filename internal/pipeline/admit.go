@@ -10,7 +10,7 @@ import (
 
 // These errors say why a frame was not accepted for processing. The camera still gets an answer.
 var (
-	errFull     = errors.New("too many frames are in flight")
+	errFull     = errors.New("the node is overloaded: it already works on too many images")
 	errKeyInUse = errors.New("another image is in flight under the same key")
 )
 

@@ -61,7 +61,7 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 			check(t, fmt.Sprintf("byte %d differs", at), b.inspect(t, withImage(seq, other)), conflicting)
 			job := withImage(seq, other)
 			js := b.store.result(t, job.Frame.Key).Judgements
-			want := fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s",
+			want := fmt.Sprintf("two images came under one frame number: XXH128 %s, recorded is %s",
 				xxh128Of(job.Frame.Image.Data), xxh128Of(withImage(seq, data).Frame.Image.Data))
 			if got := js[len(js)-1].Detail; got != want {
 				t.Errorf("byte %d differs: detail %q, want %q", at, got, want)

@@ -42,7 +42,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 		return
 	}
 	c.recordConflict(f, rec,
-		fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known))
+		fmt.Sprintf("two images came under one frame number: XXH128 %s, recorded is %s", f.xxh128, known))
 }
 
 // refuseIfStopped keeps a resent frame from getting its original PASS if the station has since been stopped, for

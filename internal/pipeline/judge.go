@@ -54,7 +54,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 			return c.fallbackJudgement(f.job, inspection.ReasonModelNotReady,
 				"the recipe's model was not ready in time"), answer
 		}
-		return c.fallbackJudgement(f.job, inspection.ReasonDeadline, "no judgement in time"), answer
+		return c.fallbackJudgement(f.job, inspection.ReasonDeadline, "the inspection did not finish in time"), answer
 	}
 }
 
@@ -77,8 +77,14 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	frame := f.job.Frame
 	if frame.Attempt >= c.cfg.PoisonAttempts {
 		c.metrics.poison.Inc()
-		return c.ruleJudgement(f.job, inspection.ReasonPoison,
-			fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt)), true
+		return c.ruleJudgement(
+			f.job,
+			inspection.ReasonPoison,
+			fmt.Sprintf(
+				"the image was sent %d times without getting an answer, so it is not inspected again",
+				frame.Attempt,
+			),
+		), true
 	}
 	if f.job.ArmDoubt != "" {
 		return c.ruleJudgement(f.job, inspection.ReasonArming, f.job.ArmDoubt), true
@@ -98,7 +104,7 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	}
 	if !f.hasSlot {
 		return c.fallbackJudgement(f.job, inspection.ReasonOverloaded,
-			fmt.Sprintf("%d frames are in flight", c.cfg.InFlight)), true
+			fmt.Sprintf("the node is overloaded: it already works on %d images", c.cfg.InFlight)), true
 	}
 	return inspection.Judgement{}, false
 }

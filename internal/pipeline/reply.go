@@ -20,7 +20,7 @@ func (c *Coordinator) reply(
 	select {
 	case <-f.done:
 	case <-due.c:
-		answer := unrecordedAnswer(job, c.fallbackJudgement(job, f.delayReason(), "no record by the deadline"),
+		answer := unrecordedAnswer(job, c.fallbackJudgement(job, f.delayReason(), "the result was not stored in time"),
 			f.pendingVerdict()...)
 		if f.announce(toAnnouncement(answer)) {
 			c.observeAnswer(job, answer)

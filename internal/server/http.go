@@ -35,7 +35,7 @@ func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *ht
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      2 * time.Minute, // long enough to send the largest image over a slow link
 		IdleTimeout:       2 * time.Minute,
-		MaxHeaderBytes:    32 << 10,
+		MaxHeaderBytes:    64 << 10,
 		ErrorLog:          log.New(&sampledLog{log: deps.Log}, "", 0),
 		ConnContext:       withConn,
 		// Keep HTTP/2 frames small, because a frame's buffer is allocated before its bytes arrive.

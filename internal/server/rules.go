@@ -53,6 +53,7 @@ var listedRules = map[rule][]string{
 		"GET /v1/testsets/{name}/items/{id}/tiles/{level}/{place}",
 		"GET /v1/results/{id}/image",
 		"GET /v1/results/{id}/png",
+		"GET /v1/results/{id}/marked",
 		"GET /v1/results/{id}/heatmap",
 		"GET /v1/results/watch",
 		"GET /v1/results/{id}/taught/{key}/view",

@@ -270,6 +270,7 @@ func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"calibration", f.Calibration},
 		{"local_time", Micros(f.LocalTime)},
 		{"expiry", f.Expiry},
+		{"fields", string(f.Fields)},
 		{"budget_ns", int64(f.Budget)},
 		{"simulated", f.Simulated},
 		{"image_format", im.Format.String()},

@@ -80,7 +80,7 @@ func (db DB) AwaitedNode(ctx context.Context, q Querier) (string, error) {
 		}
 	}
 	if nodes.now < nodes.server.dataLoss.Add(DefaultLease) {
-		return "", fmt.Errorf("%w: the database lost commits: wait for the nodes", inspection.ErrNotReady)
+		return "", fmt.Errorf("%w: the database has lost results: wait for the nodes", inspection.ErrNotReady)
 	}
 	return "", nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,7 +19,7 @@ const JobOrderDelay = 500 * time.Millisecond
 const productLookback = 1000
 
 // AddJobOrder records the recipe and lot that a station works on next, and returns the order with Count, At and Since
-// filled in. It returns ErrStale if a newer order is already recorded.
+// filled in. It returns ErrStale if a newer order is already recorded, or if the job has changed since the order's Base.
 //
 // An order without a recipe keeps the station's previous recipe. If that recipe was chosen for a different product,
 // AddJobOrder returns ErrRefused.
@@ -36,7 +37,8 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		// If the order names no recipe, inherit the previous order's recipe. This must happen inside the transaction,
 		// because another node may just have recorded an order.
 		o = given
-		if refused = o.KeepRecipe(last); refused != nil {
+		o.Base = nil
+		if refused = cmp.Or(given.CheckBase(last), o.KeepRecipe(last)); refused != nil {
 			return nil
 		}
 		o.Count = 1
@@ -88,6 +90,7 @@ func (t *Tx) insertJobOrders(orders ...inspection.JobOrder) error {
 			{"recipe_kept", o.RecipeKept},
 			{"expected", o.Expected},
 			{"expiry", o.Expiry},
+			{"fields", string(o.Fields)},
 			{"selection", o.Selection},
 			{"since", int64(o.Since)},
 		})
@@ -142,6 +145,7 @@ func selectJobOrders(terms string, args ...any) Query[inspection.JobOrder] {
 			{"recipe_kept", &o.RecipeKept},
 			{"expected", &o.Expected},
 			{"expiry", &o.Expiry},
+			{"fields", (*string)(&o.Fields)},
 			{"selection", &o.Selection},
 			{"since", &o.Since},
 		}

@@ -25,7 +25,7 @@ const unboundedDoubt = inspection.Instant(math.MaxInt64)
 
 var (
 	errCallWithoutLease = fmt.Errorf(
-		"%w: this node has no lease in the shared database, so the image was not inspected: repeat the call, "+
+		"%w: this node has lost contact with the shared database, so the image was not inspected: repeat the call, "+
 			"if possible at another node; 'assay status' says what is wrong with this one", inspection.ErrNotReady)
 	errCallNotShipped = fmt.Errorf("%w: this node has lost the shared database during the call", inspection.ErrNotReady)
 )

@@ -91,7 +91,7 @@ func TestIntegrationJournalFromABackupClearsNoDoubt(t *testing.T) {
 	b.dir = backup
 	b.start()
 	b.connect("B")
-	a.answers("B", "SN", "must be measured again: its journal is lost")
+	a.answers("B", "SN", "must be measured again: its own copy of the results is lost")
 	b.passesWhenMeasured("B", "SN")
 	a.answers("B", "OTHER", "assay cluster forget b")
 	if err := a.store.Forget(t.Context(), "c", "root"); !errors.Is(err, inspection.ErrNotFound) {

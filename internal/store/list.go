@@ -297,6 +297,7 @@ func (s *filterSQL) addRowFilters(q inspection.Query) {
 		{"r.session = %s", q.Session},
 		{rowByRow("r.product = %s"), q.Product},
 		{rowByRow("r.recipe = %s"), q.Recipe},
+		{hasField("r.fields"), q.Field.Member()},
 	} {
 		if f.value != "" {
 			s.addTerm(f.term, f.value)
@@ -316,6 +317,9 @@ func (s *filterSQL) addRowFilters(q inspection.Query) {
 		s.restrictToModel(q.Model, q.ModelVersion)
 	}
 }
+
+// hasField returns a term that tests a column of the plant's fields. Its argument is the filter's Fields.Member.
+func hasField(column string) string { return rowByRow("replace(" + column + ", %s, '') <> " + column) }
 
 // restrictToModel keeps only the results that the given model has judged. The model may have judged the whole image or
 // just one region. An empty name or version matches any.

@@ -217,6 +217,7 @@ func newRunFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
 		{"p.work_order = %s", q.WorkOrder},
 		{"p.product = %s", q.Product},
 		{"p.recipe = %s", q.Recipe},
+		{hasField("p.fields"), q.Field.Member()},
 	} {
 		if f.value != "" {
 			s.addTerm(f.term, f.value)

@@ -78,7 +78,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 		"the other side passes": func(s *station) {
 			s.run("bottom", bad)
 			s.run("top", good)
-			s.refuses("view bottom of run 1 has a called defect: decide it on the review page, or record its repair")
+			s.refuses("view bottom of run 1 has a defect: decide it on the review page, or record its repair")
 			s.wantQueue(1)
 			s.repair()
 			s.run("top", good)
@@ -229,7 +229,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 				s.must(err)
 				s.run("", verdict)
 			}
-			s.refuses("run 2 has a called defect")
+			s.refuses("run 2 has a defect")
 		},
 		"the run that cleared it fails later": func(s *station) {
 			s.run("bottom", bad)
@@ -294,7 +294,7 @@ func TestRetestsClearOnlyCalledDefects(t *testing.T) {
 				s.run("", bad)
 			}
 			s.run("", good)
-			s.refuses("run 1 has a called defect")
+			s.refuses("run 1 has a defect")
 		},
 		"the PLC still holds the serial": func(s *station) {
 			s.allowRetests(10)

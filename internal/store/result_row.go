@@ -77,6 +77,7 @@ func (r *resultRow) columns() []Column {
 		{"r.calibration", &f.Calibration},
 		{"r.local_time", TimeColumn{&f.LocalTime}},
 		{"r.expiry", &f.Expiry},
+		{"r.fields", (*string)(&f.Fields)},
 		{"r.budget_ns", &f.Budget},
 		{"r.simulated", &f.Simulated},
 		{"r.image_format", TextColumn{&im.Format}},

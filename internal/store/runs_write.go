@@ -52,6 +52,7 @@ func (t *Tx) addToRun(to placement, m frameInfo, n int64, revision uint64, resul
 			*s.of = s.value
 		}
 	}
+	run.Fields = run.Fields.Or(f.Fields)
 	run.extendTimeRange(at)
 	run.Add(m.spec, f.View, state.Verdict)
 	run.NoteCodes(m.judged)

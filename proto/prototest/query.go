@@ -48,5 +48,6 @@ func fromFilter(q inspection.Query) *assayv1.ResultFilter {
 		Decided:      q.Decided,
 		Flagged:      q.Flagged,
 		Products:     q.Products,
+		Field:        q.Field.String(),
 	}
 }

@@ -145,7 +145,7 @@ func (l *ledger) timeStations(stations func(*station) bool) {
 }
 
 // awaitsRecords matches the refusals that last until a node has shipped its journal.
-var awaitsRecords = regexp.MustCompile(`^NOT_INSPECTED|has shipped its journal`)
+var awaitsRecords = regexp.MustCompile(`^NOT_INSPECTED|has delivered its results`)
 
 // shareRefusal lets part p ask for the parts behind it at its station, while the database lacks that station's records.
 // Otherwise 200 useless queries a second would take the cores that the nodes need to ship their journals. Asking less

@@ -224,6 +224,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/webhooks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add webhook
+         * @description Adds a webhook that receives the parts from now on, and returns its new signing secret. No call shows the secret again. Returns ALREADY_EXISTS if a consumer has the name.
+         */
+        post: operations["addWebhook"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove webhook
+         * @description Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+         */
+        post: operations["removeWebhook"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/job": {
         parameters: {
             query?: never;
@@ -382,6 +422,26 @@ export interface paths {
          * @description Returns a result's image, or a crop of it, as JPEG.
          */
         get: operations["getImageView"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/results/{id}/marked": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get marked image
+         * @description Returns a result's image with its defects drawn in, as JPEG, for example for an MES or a mail. It shows the defects that count now, so it changes when an operator dismisses a defect or marks a missed one.
+         */
+        get: operations["getMarkedImage"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1245,7 +1305,7 @@ export interface paths {
         put?: never;
         /**
          * Create station
-         * @description Creates a station, which starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if any recorded result refers to it.
+         * @description Creates a station, or brings back a retired one. It starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if it was never retired and a recorded result refers to it.
          */
         post: operations["createStation"];
         delete?: never;
@@ -1285,7 +1345,7 @@ export interface paths {
         put?: never;
         /**
          * Remove station
-         * @description Removes a station that was created by mistake. FAILED_PRECONDITION if it has a camera, a PLC or a result.
+         * @description Retires a station: it leaves the list, and its job order and its alarms end. Its results stay, and its findings stop their parts until a person ends them. FAILED_PRECONDITION if it has a camera or a PLC.
          */
         post: operations["removeStation"];
         delete?: never;
@@ -3906,6 +3966,22 @@ export interface components {
         AddTestResultsResponse: {
             addition: components["schemas"]["TestSetAddition"] | null;
         };
+        AddWebhookRequest: {
+            /** @description The consumer's name. Required. */
+            name?: string;
+            /** @description The receiver's http:// or https:// address, without a query. Required. */
+            url?: string;
+            /** @description Send alarms too. */
+            alarms?: boolean;
+            /** @description For the audit log. Required. */
+            reason?: string;
+            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
+            by?: string;
+        };
+        AddWebhookResponse: {
+            /** @description The secret with which the receiver verifies each request, in the form of Standard Webhooks: "whsec_" and base64. */
+            secret: string;
+        };
         Addon: {
             /** @description Either "text" for a model that reads text, or "backbone" for the larger pretrained network. */
             kind: string;
@@ -5269,6 +5345,8 @@ export interface components {
             received: string | null;
             /** @description True if the frame was put on hold, and the hold has not been undone. An operator may have reviewed the frame since. */
             held: boolean;
+            /** @description The frame's present verdict. A held frame is REVIEW until an operator decides, and then PASS or FAIL. */
+            verdict: components["schemas"]["Verdict"];
         };
         /**
          * @description Says why a frame is considered suspect.
@@ -6005,6 +6083,10 @@ export interface components {
             cameraSettings: string;
             /** @description The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none. */
             expiry: string;
+            /** @description The plant's own named texts, from the frame and from its job order. */
+            fields: {
+                [key: string]: string;
+            };
             /** @description Where the part lay on its belt at the time `captured_at`. Absent unless the image is the window of a belt. */
             window?: components["schemas"]["BeltWindow"];
         };
@@ -6722,6 +6804,10 @@ export interface components {
             recipeKept: boolean;
             /** @description The lot's expiry date, such as 2029-01-31. Empty if the order states none. */
             expiry: string;
+            /** @description The plant's own named texts. Every frame gets those that it does not state itself. */
+            fields: {
+                [key: string]: string;
+            };
         };
         /** @description The outcome of one inspection of a frame: the verdict, and the findings that led to it. */
         Judgement: {
@@ -7809,6 +7895,10 @@ export interface components {
             master: boolean;
             /** @description The part's defects, codes and measurements. They are always included in webhook, MQTT and file deliveries. API calls include them only on request. */
             details: components["schemas"]["PartDetails"] | null;
+            /** @description The plant's own named texts, from the part's frames and their job order. Each name keeps its first value. */
+            fields: {
+                [key: string]: string;
+            };
         };
         /** @description The box around one part. */
         PartBox: {
@@ -8790,6 +8880,13 @@ export interface components {
             station?: string;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
+            /** @description For the audit log. */
+            reason?: string;
+            /**
+             * @description As in SetStationModeRequest.
+             * @example 17
+             */
+            base?: string;
         };
         RemoveStationResponse: Record<string, never>;
         RemoveTestItemsRequest: {
@@ -8812,6 +8909,14 @@ export interface components {
             /** Format: int32 */
             removed: number;
         };
+        RemoveWebhookRequest: {
+            name?: string;
+            /** @description For the audit log. Required. */
+            reason?: string;
+            /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
+            by?: string;
+        };
+        RemoveWebhookResponse: Record<string, never>;
         Repair: {
             id: string;
             /** @description Who repaired the part. */
@@ -9161,6 +9266,8 @@ export interface components {
             flagged?: boolean;
             /** @description Leaves out the known parts that are used to test a station (challenge parts). */
             products?: boolean;
+            /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+            field?: string;
         };
         ResumeStationRequest: {
             line?: string;
@@ -9539,6 +9646,15 @@ export interface components {
             by?: string;
             /** @description The lot's expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot. */
             expiry?: string;
+            /** @description Up to 16 of the plant's own named texts, such as a mould's number. Every frame gets those that it does not state itself. The limits are those of FrameHeader.fields. The next order does not inherit them. */
+            fields?: {
+                [key: string]: string;
+            };
+            /**
+             * Format: int32
+             * @description The `count` of the order that the requester has seen, or 0 if the station had none. If it is given, the call returns ABORTED instead of undoing a change that somebody else has made since.
+             */
+            base?: number;
         };
         SetJobResponse: {
             job: components["schemas"]["JobOrder"];
@@ -9574,6 +9690,11 @@ export interface components {
             reason?: string;
             /** @description The requester's name. If the caller has a credential, the credential's name is used instead. */
             by?: string;
+            /**
+             * @description The Station.mode_revision that the requester has seen. If it is given, the call returns ABORTED instead of undoing a switch that somebody else has made since.
+             * @example 17
+             */
+            base?: string;
         };
         SetStationModeResponse: {
             station: components["schemas"]["Station"] | null;
@@ -9716,6 +9837,13 @@ export interface components {
             codedWarning: components["schemas"]["Problem"] | null;
             /** @description A machine-readable form of `reason`. Absent if there is no problem. */
             problem: components["schemas"]["Problem"] | null;
+            /**
+             * @description Changes whenever the station's mode changes. It is 0 if the mode has never been set.
+             * @example 17
+             */
+            modeRevision: string;
+            /** @description True if the station was retired after it had inspected parts, and has not been used since. */
+            retired: boolean;
         };
         /** @description A camera's connection to a node. */
         StationCamera: {
@@ -11184,6 +11312,8 @@ export type AddStudySampleRequest = components['schemas']['AddStudySampleRequest
 export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse'];
 export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
 export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
+export type AddWebhookRequest = components['schemas']['AddWebhookRequest'];
+export type AddWebhookResponse = components['schemas']['AddWebhookResponse'];
 export type Addon = components['schemas']['Addon'];
 export type Advice = components['schemas']['Advice'];
 export type Agent = components['schemas']['Agent'];
@@ -11544,6 +11674,8 @@ export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsReque
 export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
 export type RemoveTestSetRequest = components['schemas']['RemoveTestSetRequest'];
 export type RemoveTestSetResponse = components['schemas']['RemoveTestSetResponse'];
+export type RemoveWebhookRequest = components['schemas']['RemoveWebhookRequest'];
+export type RemoveWebhookResponse = components['schemas']['RemoveWebhookResponse'];
 export type Repair = components['schemas']['Repair'];
 export type ReplaceCaRequest = components['schemas']['ReplaceCARequest'];
 export type ReplaceCaResponse = components['schemas']['ReplaceCAResponse'];
@@ -11702,6 +11834,8 @@ export interface operations {
     inspectImage: {
         parameters: {
             query?: {
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. Repeat it for up to 16 fields. */
+                field?: string[];
                 /** @description The name of the recipe that judges the image. */
                 recipe?: string;
                 /** @description The part's serial number, by which the interlock finds the result. */
@@ -11862,6 +11996,8 @@ export interface operations {
                 to?: string;
                 /** @description If not empty, only parts from these production lines match. The `line` filter applies as well. */
                 lines?: string[];
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+                field?: string;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
                 /** @description The previous page's next_page_token. The filter must stay the same. */
@@ -11915,6 +12051,8 @@ export interface operations {
                 to?: string;
                 /** @description If not empty, only parts from these production lines match. The `line` filter applies as well. */
                 lines?: string[];
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+                field?: string;
                 /** @description Include each part's defects, codes and measurements in Part.details. A response is then limited to 100 parts. */
                 details?: boolean;
             };
@@ -12229,6 +12367,72 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    addWebhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AddWebhookRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AddWebhookResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeWebhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveWebhookRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveWebhookResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     getJob: {
         parameters: {
             query: {
@@ -12298,6 +12502,7 @@ export interface operations {
                     "application/json": components["schemas"]["Error"];
                 };
             };
+            412: components["responses"]["Stale"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -12375,6 +12580,8 @@ export interface operations {
                 flagged?: boolean;
                 /** @description Leaves out the known parts that are used to test a station (challenge parts). */
                 products?: boolean;
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+                field?: string;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
                 /** @description The previous page's next_page_token. The filter must stay the same. */
@@ -12503,6 +12710,8 @@ export interface operations {
                 flagged?: boolean;
                 /** @description Leaves out the known parts that are used to test a station (challenge parts). */
                 products?: boolean;
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+                field?: string;
             };
             header?: {
                 /** @description It replaces `cursor`. */
@@ -12663,6 +12872,59 @@ export interface operations {
         };
     };
     getImageView: {
+        parameters: {
+            query?: {
+                /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
+                width?: number;
+                /** @description The area to return, as x1,y1,x2,y2 in image pixels. Default: the whole image. */
+                box?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The result id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getMarkedImage: {
         parameters: {
             query?: {
                 /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
@@ -14458,6 +14720,8 @@ export interface operations {
                 line?: string;
                 /** @description Set this together with `line` to get one station with all its details. An unknown station returns NOT_FOUND. */
                 station?: string;
+                /** @description List the retired stations instead of the others. */
+                retired?: boolean;
             };
             header?: never;
             path?: never;
@@ -14543,6 +14807,7 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
+            412: components["responses"]["Stale"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -14576,6 +14841,7 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
+            412: components["responses"]["Stale"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -14988,6 +15254,8 @@ export interface operations {
                 flagged?: boolean;
                 /** @description Leaves out the known parts that are used to test a station (challenge parts). */
                 products?: boolean;
+                /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
+                field?: string;
                 /** @description Matches the frames of this view. */
                 view?: string;
                 /** @description Matches the frames that name this template. */

@@ -11,6 +11,8 @@ import (
 // Labels are default metadata for all frames of a source. Empty fields are ignored.
 type Labels struct {
 	View, Reference, RunID, Lot, WorkOrder, Product, Recipe string
+	// Fields are the plant's own fields, from inspection.NewFields. A frame's field of the same name overrides one.
+	Fields inspection.Fields
 	// Budget is the time allowed from sending a frame to its verdict. If it is 0, the recipe's budget applies.
 	Budget time.Duration
 }
@@ -66,6 +68,7 @@ func (l *Labelled) Next(ctx context.Context) (Acquisition, error) {
 			*x.field = inspection.CleanName(x.label)
 		}
 	}
+	acq.Frame.Fields = acq.Frame.Fields.Or(l.labels.Fields)
 	if acq.Frame.Budget == 0 {
 		acq.Frame.Budget = l.labels.Budget
 	}

@@ -60,6 +60,10 @@ func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 	s.stats.Answers++
 	pending.link = nil
 	pending.outcome.Answer = &a
+	if a.Warning != "" && time.Since(s.warnedAt) > time.Minute {
+		s.warnedAt = time.Now()
+		s.log.Warn(a.Warning, "seq", a.Key.Seq)
+	}
 	if a.Verdict == inspection.Pass && !a.Recorded {
 		// The protocol requires a node to record a PASS before answering. This node did not, so use the fallback
 		// verdict instead.

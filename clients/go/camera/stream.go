@@ -59,6 +59,7 @@ type Stream struct {
 	// notReadySince is when the stream began skipping nodes that are still loading the recipe. It bounds the wait for a
 	// ready node, and is reset once the stream connects.
 	notReadySince time.Time
+	warnedAt      time.Time // warnedAt is when a warning in an answer was last logged.
 	stats         Stats
 	alarms        liveAlarms
 }

@@ -12,7 +12,7 @@ Times are in seconds, places in pixels of the image.
 """
 
 from ._client import Camera, NotConnected, UnknownRecipe, connect
-from ._verdict import Defect, Verdict
+from ._verdict import Defect, Object, Value, Verdict
 
-__all__ = ["Camera", "Defect", "NotConnected", "UnknownRecipe", "Verdict", "connect"]
+__all__ = ["Camera", "Defect", "NotConnected", "Object", "UnknownRecipe", "Value", "Verdict", "connect"]
 __version__ = "0.6.0"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import concurrent.futures
+import dataclasses
 import json
 import logging
 import pathlib
@@ -30,7 +31,8 @@ def main() -> int:
     p.add_argument("--line", default="line-1")
     p.add_argument("--station", default="station-1")
     p.add_argument("--camera", default="camera-1")
-    p.add_argument("--recipe", required=True)
+    p.add_argument("--recipe", default="", help="the recipe that judges the images (that of the station's job order)")
+    p.add_argument("--field", action="append", default=[], metavar="NAME=VALUE", help="one of the plant's own fields")
     p.add_argument("--view", default="")
     p.add_argument("--reference", default="", help="key of the template in the recipe")
     p.add_argument("--budget", type=float, help="seconds until the verdict must be there (the recipe's)")
@@ -39,6 +41,9 @@ def main() -> int:
     args = p.parse_args()
     if missing := [str(path) for path in args.images if not path.is_file()]:
         p.error(f"not a file: {', '.join(missing)}")
+    if not all("=" in field for field in args.field):
+        p.error("write each --field as in cavity=3")
+    fields = dict(field.split("=", 1) for field in args.field)
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
 
     def inspect(path: pathlib.Path) -> tuple[pathlib.Path, Verdict, float]:
@@ -50,6 +55,7 @@ def main() -> int:
             budget=args.budget,
             view=args.view,
             reference=args.reference,
+            fields=fields,
         )
         return path, verdict, (time.monotonic() - start) * 1000
 
@@ -74,6 +80,10 @@ def main() -> int:
             }
             if verdict.reason:
                 line |= {"reason": verdict.reason, "detail": verdict.detail}
+            if verdict.values:
+                line["values"] = {name: dataclasses.asdict(value) for name, value in verdict.values.items()}
+            if verdict.objects:
+                line["objects"] = [dataclasses.asdict(found) for found in verdict.objects]
             print(json.dumps(line), flush=True)
             unjudged += not verdict.judged
     left = camera.close()

@@ -7,11 +7,12 @@ import logging
 import os
 import threading
 import time
-from typing import TYPE_CHECKING, Callable, Iterator
+from typing import TYPE_CHECKING, Callable, Iterator, Mapping
 
 import grpc
 
 from ._credential import Credential, Path
+from ._fields import sendable
 from ._image import Array, describe
 from ._proto import inspection_pb2 as pb
 from ._proto import types_pb2 as types
@@ -37,6 +38,7 @@ FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one
 QUICK_SEARCHES = 15  # for a holder; after these the database is probably away, and the search slows down
 SLOW_SEARCH_INTERVAL = 5.0
 MAX_BORROW = 0.01  # how long a frame may wait to be sent before the caller's buffer is copied
+WARNING_INTERVAL = 60.0  # between two warnings of the node in the log
 NOTE_RESEND_INTERVAL = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
@@ -125,7 +127,7 @@ class Camera:
         line: str,
         station: str,
         camera: str,
-        recipe: str,
+        recipe: str = "",
         max_kept: int = 64,
         credential: Path | None = None,
         settable: bool = False,
@@ -154,6 +156,7 @@ class Camera:
         self._link: _Link | None = None
         self._unreached = ""  # the last address that was chosen and gave no welcome
         self._error = "no node has answered yet"
+        self._next_warning = 0.0
         self._closed = False
         tasks = (self._run, self._watch, self._leave)
         self._threads = [threading.Thread(target=f, name="assay-camera", daemon=True) for f in tasks]
@@ -185,6 +188,7 @@ class Camera:
         lot: str = "",
         work_order: str = "",
         product: str = "",
+        fields: Mapping[str, object] | None = None,
         recipe: str = "",
         encoder: int | None = None,
         sensor: str = "",
@@ -200,6 +204,8 @@ class Camera:
         RGB8, BGR8 as in OpenCV, BayerRG8, ...), as an array of height x width or as bytes with size=(width, height).
         budget: seconds until the verdict must be there; None: the recipe's. reference: key of the template to compare
         with; empty: the view. simulated: a trial, recorded apart from production.
+        fields: up to 16 of the plant's own texts, such as {"cavity": 3}. The node drops a faulty one, and says why in
+        the verdict's `warning`.
         age: seconds since the image was taken. captured_at: when that was by the camera's own clock, in seconds since
         1970, such as a file's st_mtime. State one of them for an image that has waited: it must not count as a new
         measurement.
@@ -221,6 +227,8 @@ class Camera:
                 camera_settings=camera_settings, camera_serial=camera_serial,
             )
         )  # fmt: skip
+        if fields:
+            header.fields.update(sendable(fields))
         if exposure > 0:
             header.exposure.FromNanoseconds(int(exposure * 1e9))
         taken = captured - age
@@ -381,6 +389,9 @@ class Camera:
         if frame is None:
             return
         verdict = from_answer(answer)
+        if answer.warning and time.monotonic() >= self._next_warning:
+            self._next_warning = time.monotonic() + WARNING_INTERVAL
+            log.warning("frame %d: %s", answer.seq, answer.warning)
         if verdict.good and not answer.recorded:  # no node that keeps its promises says so
             self._fall_back(frame, "NOT_RECORDED", "the node said PASS without a record")
         self._decide(frame, verdict)
@@ -549,7 +560,7 @@ def connect(
     line: str,
     station: str,
     camera: str,
-    recipe: str,
+    recipe: str = "",
     max_kept: int = 64,
     credential: Path | None = None,
     settable: bool = False,

@@ -22,6 +22,32 @@ class Defect:
     name: str  # its class, by the model's labels
     score: float  # the model's, 0 to 1
     box: tuple[float, float, float, float]  # x1, y1, x2, y2 in pixels of the image
+    region: str = ""  # the recipe's region in which it was found
+    code: str = ""  # the plant's code for the class
+
+
+@dataclasses.dataclass(frozen=True)
+class Value:
+    """What a tool has measured or read: a number with its unit and limits, or a text."""
+
+    number: float | None = None  # None for a text
+    unit: str = ""
+    min: float | None = None  # the lowest number that passes; None: no limit
+    max: float | None = None
+    text: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class Object:
+    """One of the objects that the recipe has found and judged one by one."""
+
+    region: str
+    number: int  # from 1 within the region, at the top of the image
+    name: str  # its class
+    verdict: str  # PASS, FAIL, REVIEW or UNDETERMINED, for this object alone
+    score: float  # the highest defect score on it
+    box: tuple[float, float, float, float]
+    values: dict[str, Value] = dataclasses.field(default_factory=dict, hash=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +62,10 @@ class Verdict:
     judged: bool = False  # a model looked at the image
     result_id: str = ""  # of the node's record: `assay results ID`
     defects: tuple[Defect, ...] = ()
+    values: dict[str, Value] = dataclasses.field(default_factory=dict, hash=False)  # by REGION/NAME: "bore/diameter"
+    objects: tuple[Object, ...] = ()  # the good ones too
+    recipe: str = ""  # the name of the recipe that judged, which may come from the job order
+    warning: str = ""  # why one of the frame's fields was not recorded
 
     @property
     def good(self) -> bool:
@@ -53,7 +83,7 @@ def from_answer(answer: pb.Answer) -> Verdict:
     """Reads a node's answer. A verdict that this client does not know is UNDETERMINED."""
     said = answer.judgement
     defects = tuple(
-        Defect(getattr(d, "class"), d.score, (d.box.x1, d.box.y1, d.box.x2, d.box.y2)) for d in said.defects if d.called
+        Defect(getattr(d, "class"), d.score, _box(d.box), d.region, d.code) for d in said.defects if d.called
     )
     return Verdict(
         name=NAMES.get(answer.verdict, "UNDETERMINED"),
@@ -64,4 +94,38 @@ def from_answer(answer: pb.Answer) -> Verdict:
         judged=said.source == types.SOURCE_MODEL,
         result_id=answer.result_id,
         defects=defects,
+        values={_value_name(g.name, v.name): _value(v) for g in said.regions for v in g.values},
+        objects=tuple(_object(g.name, o) for g in said.regions for o in g.objects),
+        recipe=said.recipe.name,
+        warning=answer.warning,
+    )
+
+
+def _box(box: types.Box) -> tuple[float, float, float, float]:
+    return box.x1, box.y1, box.x2, box.y2
+
+
+def _value_name(region: str, name: str) -> str:
+    return f"{region}/{name}" if region else name
+
+
+def _value(v: types.ToolValue) -> Value:
+    return Value(
+        number=v.number if v.HasField("number") else None,
+        unit=v.unit,
+        min=v.min if v.HasField("min") else None,
+        max=v.max if v.HasField("max") else None,
+        text=v.text,
+    )
+
+
+def _object(region: str, o: types.ObjectResult) -> Object:
+    return Object(
+        region=region,
+        number=o.number,
+        name=getattr(o, "class"),
+        verdict=NAMES.get(o.verdict, "UNDETERMINED"),
+        score=o.score,
+        box=_box(o.box),
+        values={v.name: _value(v) for v in o.values},
     )

@@ -44,7 +44,7 @@ type FolderConfig struct {
 	// Levels converts images with more than 8 bits per sample to 8 bits. A CSV row may override it. Without levels,
 	// such an image causes an ErrAcquisition.
 	Levels formats.Levels
-	// Warn receives warnings from decoding the images. It is passed to formats.Read.
+	// Warn receives warnings from decoding the images, and about the fields of a frames.csv.
 	Warn func(message string)
 }
 
@@ -196,6 +196,7 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 		if item.rowErr != nil {
 			problems.add(item.rowErr)
 		}
+		row.warnOfDroppedField(f.warn)
 		f.items = append(f.items, item)
 		listed[row.File] = true
 	}

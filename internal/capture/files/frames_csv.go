@@ -25,6 +25,8 @@ type FrameRow struct {
 	// Err says why the row is faulty, and wraps inspection.ErrInvalid. The row's image must then not be judged. Frame has
 	// the cells that are valid, unless it is unclear to which column each cell belongs.
 	Err error
+	// FieldErr says why one of the plant's fields was left out. The image is judged all the same.
+	FieldErr error
 }
 
 // MaxTitleLines is how many lines may stand above the header of a frames.csv.
@@ -129,6 +131,7 @@ func FrameColumns() []string {
 
 // ReadFramesCSV parses a frames.csv file, and returns its rows and column names. The file has a header followed by one
 // row per frame. The header uses names from FrameColumns in any order and any letter case, and only "file" is required.
+// A column such as field.cavity contains one of the plant's fields.
 // The header also decides whether commas, semicolons or tabs separate the cells. A title above the header, empty rows,
 // empty columns and empty cells are ignored.
 //
@@ -173,6 +176,8 @@ func findHeader(lines []string) (best header, _ error) {
 				if name := columnName(cell); slices.Contains(allowed, name) {
 					h.columns[k] = name
 					h.known++
+				} else if name, ok := fieldOfColumn(cell); ok {
+					h.columns[k] = fieldPrefix + name
 				}
 			}
 			if h.known > best.known {
@@ -191,11 +196,11 @@ func findHeader(lines []string) (best header, _ error) {
 }
 
 func (h header) validate() error {
-	allowed := strings.Join(FrameColumns(), ", ")
+	allowed := strings.Join(FrameColumns(), ", ") + ", and " + fieldPrefix + "NAME for a field of your own"
 	for i, name := range h.columns {
 		switch {
 		case name == "":
-		case !slices.Contains(FrameColumns(), name):
+		case !slices.Contains(FrameColumns(), name) && !strings.HasPrefix(name, fieldPrefix):
 			return fmt.Errorf("%w: line %d: column %d is %.80q: the columns are %s",
 				inspection.ErrInvalid, h.line, i+1, name, allowed)
 		case slices.Contains(h.columns[:i], name):
@@ -215,8 +220,9 @@ func (h header) readRow(cells []string, splitErr error) (row FrameRow) {
 	if err := cmp.Or(splitErr, h.checkShape(cells)); err != nil {
 		return FrameRow{File: h.guessFile(cells), Err: fmt.Errorf("%w: %w", inspection.ErrInvalid, err)}
 	}
+	row.Frame.Fields, row.FieldErr = h.readFields(cells)
 	for i, name := range h.columns {
-		if cells[i] == "" {
+		if cells[i] == "" || strings.HasPrefix(name, fieldPrefix) {
 			continue
 		}
 		err := setCell(&row, name, cells[i])

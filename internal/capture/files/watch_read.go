@@ -38,6 +38,7 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 	if rowErr != nil {
 		return acq, false, w.awaitRow(name, f, data, rowErr, expired)
 	}
+	row.warnOfDroppedField(func(message string) { w.log.Warn(message, "file", name) })
 	image, err := w.decode(f, data, readErr, row, now)
 	switch {
 	case err != nil:

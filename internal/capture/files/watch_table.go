@@ -79,6 +79,9 @@ func (r tableRow) fingerprint() string {
 	f := r.Frame
 	names := []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe}
 	text := fmt.Appendf(nil, "%q %v %v %v", names, f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
+	if f.Fields != "" {
+		text = fmt.Append(text, " ", string(f.Fields))
+	}
 	if f.Encoder != nil {
 		text = fmt.Append(text, " ", *f.Encoder)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -15,6 +16,7 @@ import (
 // JobCommand returns "assay job".
 func JobCommand(a *cli.App) *cobra.Command {
 	next := &assayv1.SetJobRequest{}
+	var plantFields inspection.Fields
 	fields := []struct {
 		field      *string
 		name, help string
@@ -28,7 +30,8 @@ func JobCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "job --line LINE --station STATION",
 		Short: "Show or set a station's job order",
-		Long: "Show a job order, or set it with --lot, --expiry, --work-order, --product, --recipe or --expected.\n" +
+		Long: "Show a job order, or set it with --lot, --expiry, --work-order, --product, --recipe, --field or\n" +
+			"--expected.\n" +
 			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
 			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
 			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
@@ -40,7 +43,8 @@ func JobCommand(a *cli.App) *cobra.Command {
 			if next.GetLine() == "" || next.GetStation() == "" {
 				return fmt.Errorf("%w: --line and --station are required: give both", usage.Err)
 			}
-			set := cmd.Flags().Changed("expected")
+			next.Fields = plantFields.Map()
+			set := cmd.Flags().Changed("expected") || cmd.Flags().Changed("field")
 			for _, f := range fields {
 				set = set || cmd.Flags().Changed(f.name)
 			}
@@ -53,6 +57,7 @@ func JobCommand(a *cli.App) *cobra.Command {
 	for _, f := range fields {
 		flags.StringVar(f.field, f.name, "", f.help)
 	}
+	cli.RegisterFields(flags, &plantFields, "a field of the plant for the station's frames")
 	flags.Int32Var(&next.Expected, "expected", 0, "planned number of parts in the lot")
 	flags.StringVar(&next.By, "by", cli.CurrentUser(), "your name, for the audit log")
 	return cmd
@@ -110,7 +115,7 @@ func printJobOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
 		fmt.Fprintln(a.Out, "The station never had a job order: its cameras supply all fields.")
 		return nil
 	}
-	return a.PrintTable("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
+	return a.PrintTable("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY\tFIELDS", func(w io.Writer) {
 		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
 			recipe := cli.OrDash(o.GetRecipe())
 			if o.GetRecipeKept() {
@@ -120,9 +125,9 @@ func printJobOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
 			if o.GetExpiry() != "" {
 				lot += " (expires " + cli.Sanitize(o.GetExpiry()) + ")"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.FormatTime(o.GetTime().AsTime()), lot,
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", cli.FormatTime(o.GetTime().AsTime()), lot,
 				cli.OrDash(o.GetWorkOrder()), cli.OrDash(o.GetProduct()), recipe, o.GetExpected(),
-				cli.Sanitize(o.GetBy()))
+				cli.Sanitize(o.GetBy()), cli.OrDash(inspection.RecordedFields(o.GetFields()).String()))
 		}
 	})
 }

@@ -101,6 +101,7 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 	} {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
 	}
+	flags.StringVar(&filter.Field, "field", "", cli.FieldFilterHelp)
 }
 
 // partColumns returns the table columns that match the cells of partRow.

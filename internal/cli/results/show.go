@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -65,6 +66,7 @@ func printResult(a *cli.App, r *assayv1.Result) error {
 			{"work order", f.GetWorkOrder()},
 			{"product", f.GetProduct()},
 			{"recipe", f.GetRecipe()},
+			{"fields", inspection.RecordedFields(f.GetFields()).String()},
 			{"captured", cli.FormatTimestamp(f.GetCapturedAt())},
 			{"encoder", formatEncoder(f)},
 			{"received", cli.FormatTimestamp(r.GetReceived())},

@@ -18,7 +18,7 @@ const (
 	clockTick = 16 * time.Millisecond
 
 	noRequestReason = "the station was not armed at this node when the image was taken: " +
-		"trigger after armed, and let the camera reach the station's lease holder"
+		"trigger after armed, and let the camera reach the node that runs the station"
 )
 
 // assignment remembers which request a frame was assigned to, so that a redelivered frame goes to the same request.

@@ -87,7 +87,7 @@ func (s *Station) NoteAbsence() {
 	s.step(func(now time.Time) {
 		if until := now.Add(2*s.seq.timeout + s.seq.settle); until.After(s.seq.quietUntil) {
 			s.seq.quietUntil = until
-			s.seq.quietReason = "the node has no lease, and the controller may have left a request at another one: " +
+			s.seq.quietReason = "this node does not run the station, and the controller may have left a request at another one: " +
 				"see assay status"
 		}
 	})

@@ -92,7 +92,7 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 	r.recorded = r.setup
 	s.step(func(now time.Time) {
 		if s.term == nil {
-			err = fmt.Errorf("%w: this node does not have the lease of %s: connect its camera, and try again",
+			err = fmt.Errorf("%w: this node does not run station %s: connect its camera, and try again",
 				inspection.ErrNotReady, s.name)
 			return
 		}

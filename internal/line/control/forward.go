@@ -26,7 +26,7 @@ func (r *Router) forward(
 ) error {
 	conn, err := r.Connect(holder)
 	if err != nil {
-		return fmt.Errorf("%w: node %s has the lease of %s/%s, but is unreachable: %s",
+		return fmt.Errorf("%w: node %s runs station %s/%s, but is unreachable: %s",
 			inspection.ErrNotReady, holder, line, station, err.Error())
 	}
 	duringLease, cancel := context.WithCancel(ctx)
@@ -54,7 +54,7 @@ func (r *Router) forward(
 	case codes.ResourceExhausted:
 		return holderError{inspection.ErrOverloaded, answer.Message()}
 	default:
-		return fmt.Errorf("%w: node %s, the lease holder of %s/%s, is unavailable (%s): try again, or see assay status",
+		return fmt.Errorf("%w: node %s, which runs station %s/%s, is unavailable (%s): try again, or see assay status",
 			inspection.ErrNotReady, holder, line, station, answer.Code())
 	}
 }

@@ -19,7 +19,7 @@ import (
 const reconnectInterval = 250 * time.Millisecond
 
 var (
-	errNoLease = errors.New("the I/O module is not driven, because this node does not have the station's lease: " +
+	errNoLease = errors.New("the I/O module is not driven, because this node does not run the station: " +
 		"if this lasts, connect the station's camera and see assay status")
 	errStalled = errors.New("the node did not poll the I/O module within the watchdog time: " +
 		"reduce the computer's load, or lengthen the watchdog time")

@@ -28,7 +28,7 @@ func (s *Server) leasedUnit(station *arming.Station) (*unit, error) {
 }
 
 func notLeased(station *arming.Station) error {
-	return fmt.Errorf("%w: this node does not have the lease of %s: try again, or see assay status",
+	return fmt.Errorf("%w: this node does not run station %s: try again, or see assay status",
 		inspection.ErrNotReady, station.Name())
 }
 

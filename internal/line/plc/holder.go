@@ -59,7 +59,7 @@ func (s *Server) ServeForwarded(via string, req *assayv1.ForwardModbusRequest) (
 	}
 	station := s.cfg.Router.Stations.Station(req.GetLine(), req.GetStation())
 	if station == nil || station.LeaseTerm() == nil {
-		return nil, fmt.Errorf("%w: this node lacks the station's lease: see assay status", inspection.ErrNotReady)
+		return nil, fmt.Errorf("%w: this node does not run the station: see assay status", inspection.ErrNotReady)
 	}
 	format := plcdata.StringFormat{
 		LowByteFirst: req.GetLowByteFirst(),

@@ -251,7 +251,7 @@ func (u *unit) submit(p *partRequest) (*arming.Request, error) {
 // The caller must hold u.mu.
 func (u *unit) arm(p *partRequest) {
 	request, err := u.submit(p)
-	undetermined := trace.ArmState{Phase: inspection.ArmDecided, Why: "this node lost the station's lease"}
+	undetermined := trace.ArmState{Phase: inspection.ArmDecided, Why: "this node no longer runs the station"}
 	if err != nil {
 		p.protocolError = err.Error()
 		u.registers.update(p, undetermined, false)

@@ -18,6 +18,8 @@ type StationInfo struct {
 	Armed         bool
 	// Stopped is true if the station is blocked because a challenge failed or is overdue.
 	Stopped bool
+	// Retired is true if the station was removed, and has not been used since.
+	Retired bool
 	Warning inspection.Problem // Warning is set if some node may not know yet that the station is in setup mode.
 }
 
@@ -85,6 +87,8 @@ type Station struct {
 	// Armed is true if a line controller, such as a PLC, requests each inspection.
 	Armed bool
 	Setup bool // Setup is true if the station is in setup mode.
+	// TakesCalls is true if the station gets its images in single calls, and so needs no connected camera.
+	TakesCalls bool
 	// Holder is the node that has the station's lease. Only Armed stations in a cluster have one.
 	Holder    *inspection.StationHolder
 	Order     inspection.JobOrder
@@ -112,7 +116,7 @@ func (s Station) Status() StationStatus {
 	case s.Unlisted != "":
 		status = notReady(CauseNode, "NOT_LISTED", "", "%s", s.Unlisted)
 	case !status.Ready():
-	case len(s.Cameras.Local) == 0:
+	case len(s.Cameras.Local) == 0 && !s.TakesCalls:
 		status = notReady(CauseCamera, "NO_CAMERA", "",
 			"no camera is connected to this node: start the camera's client, and check its network")
 		status.Unused = len(s.Cameras.Remote) > 0 || !s.Armed && !s.Cameras.Left
@@ -147,12 +151,17 @@ func (s Station) checkHolder() (ready StationStatus) {
 	case h == nil, h.Confirmed:
 		return ready
 	case h.Here:
-		return notReady(CauseNode, "HOLDER", "", "this node has lost its lease: check the server that record.url names")
+		return notReady(
+			CauseNode,
+			"HOLDER",
+			"",
+			"this node no longer runs the station: check the server that record.url names",
+		)
 	case h.Node == "":
 		return notReady(CauseNode, "HOLDER", "",
-			"no node has the station's lease yet: if this lasts, check the server that record.url names")
+			"no node runs the station yet: if this lasts, check the server that record.url names")
 	default:
-		return notReady(CauseNode, "HOLDER", "", "node %s has the lease, but a camera is connected to this node: "+
+		return notReady(CauseNode, "HOLDER", "", "node %s runs the station, but a camera is connected to this node: "+
 			"if this lasts, let the camera reach that node", h.Node)
 	}
 }

@@ -120,7 +120,7 @@ func scopeOf(r replay.Replay, lines []string) (scope inspection.ContainmentScope
 		To:      q.To.UTC(),
 	}
 	narrower := q.Serial+q.RunID+q.WorkOrder+q.Camera+q.Session+q.Product+q.Model+q.ModelVersion+q.DefectClass != "" ||
-		len(q.Verdicts) > 0 || q.Open || q.Held || q.Decided || q.Flagged || q.Simulated == inspection.SimulatedOnly
+		q.Field != "" || len(q.Verdicts) > 0 || q.Open || q.Held || q.Decided || q.Flagged || q.Simulated == inspection.SimulatedOnly
 	switch {
 	case !scope.Within(lines):
 		err = fmt.Errorf("%w: replay %s covers other lines than %s: replay your own",

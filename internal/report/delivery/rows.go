@@ -28,7 +28,7 @@ func writePart(w io.Writer, format string, run trace.Run, m *assayv1.Part, heade
 	if format == destination.FormatNDJSON {
 		return writeJSONLine(w, proto.PartJSON, m)
 	}
-	return writeCSV(w, header, append([]cell{
+	cells := append([]cell{
 		{"id", run.ID},
 		{"revision", run.Revision},
 		{"line", run.Line},
@@ -62,7 +62,9 @@ func writePart(w io.Writer, format string, run trace.Run, m *assayv1.Part, heade
 			return r.Note
 		})},
 		{"master", run.IsChallengePart},
-	}, detailCells(m.GetDetails())...))
+	}, detailCells(m.GetDetails())...)
+	// One column contains all fields as a JSON object, because the header is written before their names are known.
+	return writeCSV(w, header, append(cells, cell{"fields", string(run.Fields)}))
 }
 
 func detailCells(d *assayv1.PartDetails) []cell {

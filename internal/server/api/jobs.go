@@ -97,8 +97,14 @@ func (s *JobService) SetJob(
 		By:        AuthorName(ctx, r.GetBy()),
 		Peer:      transport.PeerAddress(ctx),
 	}
+	if r.Base != nil {
+		o.Base = new(int(r.GetBase()))
+	}
 	o.CleanNames()
 	err := o.Validate()
+	if err == nil {
+		o.Fields, err = inspection.NewFields(r.GetFields())
+	}
 	if err == nil {
 		err = ValidateAuthor(o.By, "")
 	}

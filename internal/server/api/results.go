@@ -65,6 +65,7 @@ func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	s.Viewer.RegisterPNG(mux, "GET /v1/results/{id}", s.resultSource)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
+	mux.HandleFunc("GET /v1/results/{id}/marked", s.handleMarked)
 	s.Viewer.RegisterRoutes(mux, "GET /v1/results/{id}", s.resultSource)
 }
 

@@ -57,7 +57,8 @@ type camera struct {
 	conns       []*Conn
 	// missedUntil is the time until which a disconnected camera is expected back. Until then, its station counts as in
 	// use.
-	missedUntil time.Time
+	missedUntil  time.Time
+	droppedField droppedField
 }
 
 type viewKey struct{ line, station, view string }
@@ -314,7 +315,7 @@ func (r *Registry) findConflict(v *view, own sender, session string) (conflict i
 	return conflict, senders
 }
 
-// Warnings reports cameras that send the same view, and cameras whose images arrive late.
+// Warnings reports cameras that send the same view or a faulty field, and cameras whose images arrive late.
 func (r *Registry) Warnings() (warnings []inspection.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -341,6 +342,9 @@ func (r *Registry) Warnings() (warnings []inspection.Problem) {
 		}
 	}
 	for name, c := range r.cameras {
+		if c.droppedField.isRecent() {
+			warnings = append(warnings, c.droppedField.warning(name))
+		}
 		if len(c.conns) > 0 && c.lastDelay > stepSpan {
 			warnings = append(
 				warnings,

@@ -19,7 +19,7 @@ import (
 
 // maxQueryBytes limits the length of a query string. It leaves room for every parameter at its maximum length,
 // percent-encoded.
-const maxQueryBytes = 8 << 10
+const maxQueryBytes = 40 << 10
 
 // Parameter is one parameter of a URL.
 type Parameter struct {
@@ -32,7 +32,7 @@ type Parameters map[string]Parameter
 
 // ParametersOf returns a URL parameter for each field of m that can be parsed from text. Parameters use the .proto
 // field names, except that the field "verdicts" becomes "verdict". The fields of a nested message called "filter"
-// become top-level parameters.
+// become top-level parameters. Each entry of the map "fields" is given as field=NAME=VALUE.
 func ParametersOf(m proto.Message) Parameters {
 	params := Parameters{}
 	params.add(m.ProtoReflect().Descriptor(), m.ProtoReflect)
@@ -50,6 +50,11 @@ func (params Parameters) add(of protoreflect.MessageDescriptor, message func() p
 			params.add(field.Message(), func() protoreflect.Message { return message().Mutable(field).Message() })
 		case "verdicts":
 			name = "verdict"
+		case "fields":
+			if field.IsMap() {
+				set := func(text string) error { return setEntry(message().Mutable(field).Map(), text) }
+				params["field"] = Parameter{Set: set, Repeated: true}
+			}
 		}
 		parse := parserOf(field)
 		if parse == nil {
@@ -68,6 +73,20 @@ func (params Parameters) add(of protoreflect.MessageDescriptor, message func() p
 		}
 		params[name] = Parameter{Set: set, Repeated: field.IsList()}
 	}
+}
+
+// setEntry adds NAME=VALUE to a map of strings. Any error wraps ErrInvalid.
+func setEntry(entries protoreflect.Map, text string) error {
+	name, value, err := inspection.SplitField(text)
+	if err != nil {
+		return err
+	}
+	key := protoreflect.ValueOfString(name).MapKey()
+	if entries.Has(key) && entries.Get(key).String() != value {
+		return fmt.Errorf("%w: %.40q has two different values: give one", inspection.ErrInvalid, name)
+	}
+	entries.Set(key, protoreflect.ValueOfString(value))
+	return nil
 }
 
 // Read sets the parameters from a query string. Any error wraps ErrInvalid and says which parameter is wrong.

@@ -102,6 +102,9 @@ func adoptIdempotencyKeys(request *assayv1.InspectImageRequest, header []string)
 
 // validate checks the fields that Frame.Validate does not know, or for which it would give a stream's remedy.
 func (c call) validate() error {
+	if _, err := inspection.NewFields(c.request.GetFields()); err != nil {
+		return err
+	}
 	key := c.request.GetIdempotencyKey()
 	var problem string
 	switch {
@@ -206,6 +209,7 @@ func (c call) frame(key inspection.FrameKey, image inspection.Image) inspection.
 		Sensor:         r.GetSensor(),
 		CameraSerial:   r.GetCameraSerial(),
 		Simulated:      r.GetSimulated(),
+		Fields:         r.GetFields(),
 	}, image.Data)
 	f.Image = image
 	f.CleanNames()

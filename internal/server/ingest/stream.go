@@ -271,6 +271,7 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 	size := image.Len()
 	tracked := s.deps.Budget.track(ownerOf(st.ctx, st.key), image)
 	job, rejection := st.buildJob(h, tracked, received)
+	warning := st.checkFields(h)
 	var armed arming.Delivery
 	if rejection == nil {
 		st.grantCredits(job)
@@ -285,6 +286,7 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 		s.inFlight.Add(1)
 		defer s.inFlight.Add(-1)
 		if answer, ok := st.inspect(job, cmp.Or(rejection, armed.Prepare(st.ctx))); ok {
+			answer.Warning = warning
 			s.metrics.countAnswer(answer)
 			// Leave out the heatmap image, because the production line is waiting for this answer. Reviewers can fetch
 			// the heatmap later.

@@ -55,6 +55,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 	for name, test := range map[string]func(*testing.T, Store){
 		"round trip":                         roundTrip,
 		"masks and heatmaps":                 masksAndHeatmaps,
+		"the plant's fields":                 plantFields,
 		"any text":                           anyText,
 		"all or none":                        allOrNone,
 		"refusals":                           refusals,

@@ -561,7 +561,9 @@ type ContainmentItem struct {
 	View     string                 `protobuf:"bytes,8,opt,name=view,proto3" json:"view,omitempty"`
 	Received *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=received,proto3" json:"received,omitempty"`
 	// True if the frame was put on hold, and the hold has not been undone. An operator may have reviewed the frame since.
-	Held          bool `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
+	Held bool `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
+	// The frame's present verdict. A held frame is REVIEW until an operator decides, and then PASS or FAIL.
+	Verdict       Verdict `protobuf:"varint,11,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -664,6 +666,13 @@ func (x *ContainmentItem) GetHeld() bool {
 		return x.Held
 	}
 	return false
+}
+
+func (x *ContainmentItem) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
 }
 
 // Give either replay_ids or scope.
@@ -1142,7 +1151,7 @@ var File_assay_v1_containments_proto protoreflect.FileDescriptor
 
 const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x02\n" +
+	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x02\n" +
 	"\x10ContainmentScope\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1181,7 +1190,7 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"away_nodes\x18\f \x03(\tR\tawayNodes\x124\n" +
 	"\apending\x18\r \x01(\v2\x1a.assay.v1.ContainmentCountR\apending\x12*\n" +
 	"\x0eexamined_parts\x18\x0e \x01(\x05H\x00R\rexaminedParts\x88\x01\x01B\x11\n" +
-	"\x0f_examined_parts\"\xac\x02\n" +
+	"\x0f_examined_parts\"\xd9\x02\n" +
 	"\x0fContainmentItem\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.assay.v1.ContainmentKindR\x04kind\x12\x10\n" +
@@ -1193,7 +1202,8 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x04view\x18\b \x01(\tR\x04view\x126\n" +
 	"\breceived\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\breceived\x12\x12\n" +
 	"\x04held\x18\n" +
-	" \x01(\bR\x04held\"{\n" +
+	" \x01(\bR\x04held\x12+\n" +
+	"\averdict\x18\v \x01(\x0e2\x11.assay.v1.VerdictR\averdict\"{\n" +
 	"\x18CreateContainmentRequest\x12\x1d\n" +
 	"\n" +
 	"replay_ids\x18\x01 \x03(\tR\treplayIds\x120\n" +
@@ -1279,6 +1289,7 @@ var file_assay_v1_containments_proto_goTypes = []any{
 	(*ApplyContainmentRequest)(nil),      // 13: assay.v1.ApplyContainmentRequest
 	(*UndoContainmentRequest)(nil),       // 14: assay.v1.UndoContainmentRequest
 	(*timestamppb.Timestamp)(nil),        // 15: google.protobuf.Timestamp
+	(Verdict)(0),                         // 16: assay.v1.Verdict
 }
 var file_assay_v1_containments_proto_depIdxs = []int32{
 	15, // 0: assay.v1.ContainmentScope.from:type_name -> google.protobuf.Timestamp
@@ -1294,27 +1305,28 @@ var file_assay_v1_containments_proto_depIdxs = []int32{
 	4,  // 10: assay.v1.Containment.pending:type_name -> assay.v1.ContainmentCount
 	1,  // 11: assay.v1.ContainmentItem.kind:type_name -> assay.v1.ContainmentKind
 	15, // 12: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
-	2,  // 13: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
-	5,  // 14: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
-	1,  // 15: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
-	6,  // 16: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
-	7,  // 17: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
-	8,  // 18: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
-	9,  // 19: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
-	11, // 20: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
-	13, // 21: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
-	14, // 22: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
-	5,  // 23: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.Containment
-	5,  // 24: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.Containment
-	10, // 25: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
-	12, // 26: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
-	5,  // 27: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.Containment
-	5,  // 28: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.Containment
-	23, // [23:29] is the sub-list for method output_type
-	17, // [17:23] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	16, // 13: assay.v1.ContainmentItem.verdict:type_name -> assay.v1.Verdict
+	2,  // 14: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
+	5,  // 15: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
+	1,  // 16: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
+	6,  // 17: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
+	7,  // 18: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
+	8,  // 19: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
+	9,  // 20: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
+	11, // 21: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
+	13, // 22: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
+	14, // 23: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
+	5,  // 24: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.Containment
+	5,  // 25: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.Containment
+	10, // 26: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
+	12, // 27: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
+	5,  // 28: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.Containment
+	5,  // 29: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.Containment
+	24, // [24:30] is the sub-list for method output_type
+	18, // [18:24] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_containments_proto_init() }
@@ -1323,6 +1335,7 @@ func file_assay_v1_containments_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_types_proto_init()
 	file_assay_v1_containments_proto_msgTypes[0].OneofWrappers = []any{}
 	file_assay_v1_containments_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}

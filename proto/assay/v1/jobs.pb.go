@@ -45,7 +45,9 @@ type JobOrder struct {
 	// The order specified no recipe, so it kept the previous order's recipe.
 	RecipeKept bool `protobuf:"varint,12,opt,name=recipe_kept,json=recipeKept,proto3" json:"recipe_kept,omitempty"`
 	// The lot's expiry date, such as 2029-01-31. Empty if the order states none.
-	Expiry        string `protobuf:"bytes,13,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	Expiry string `protobuf:"bytes,13,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	// The plant's own named texts. Every frame gets those that it does not state itself.
+	Fields        map[string]string `protobuf:"bytes,14,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -171,6 +173,13 @@ func (x *JobOrder) GetExpiry() string {
 	return ""
 }
 
+func (x *JobOrder) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
 type GetJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Both are required.
@@ -292,7 +301,13 @@ type SetJobRequest struct {
 	By string `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`
 	// The lot's expiry date, such as 2029-01-31, for checks with `date_from: job_order`. It requires `lot`, and applies
 	// only to frames of that lot. The next order does not inherit the expiry, even if it names the same lot.
-	Expiry        string `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	Expiry string `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	// Up to 16 of the plant's own named texts, such as a mould's number. Every frame gets those that it does not state
+	// itself. The limits are those of FrameHeader.fields. The next order does not inherit them.
+	Fields map[string]string `protobuf:"bytes,10,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The `count` of the order that the requester has seen, or 0 if the station had none. If it is given, the call
+	// returns ABORTED instead of undoing a change that somebody else has made since.
+	Base          *int32 `protobuf:"varint,11,opt,name=base,proto3,oneof" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -388,6 +403,20 @@ func (x *SetJobRequest) GetExpiry() string {
 		return x.Expiry
 	}
 	return ""
+}
+
+func (x *SetJobRequest) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *SetJobRequest) GetBase() int32 {
+	if x != nil && x.Base != nil {
+		return *x.Base
+	}
+	return 0
 }
 
 type SetJobResponse struct {
@@ -514,7 +543,7 @@ var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x02\n" +
+	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcd\x03\n" +
 	"\bJobOrder\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -531,13 +560,17 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\x04peer\x18\v \x01(\tR\x04peer\x12\x1f\n" +
 	"\vrecipe_kept\x18\f \x01(\bR\n" +
 	"recipeKept\x12\x16\n" +
-	"\x06expiry\x18\r \x01(\tR\x06expiry\"I\n" +
+	"\x06expiry\x18\r \x01(\tR\x06expiry\x126\n" +
+	"\x06fields\x18\x0e \x03(\v2\x1e.assay.v1.JobOrder.FieldsEntryR\x06fields\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"I\n" +
 	"\rGetJobRequest\x12\x18\n" +
 	"\x04line\x18\x01 \x01(\tB\x04\xe2A\x01\x02R\x04line\x12\x1e\n" +
 	"\astation\x18\x02 \x01(\tB\x04\xe2A\x01\x02R\astation\"d\n" +
 	"\x0eGetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12,\n" +
-	"\aearlier\x18\x02 \x03(\v2\x12.assay.v1.JobOrderR\aearlier\"\xe4\x01\n" +
+	"\aearlier\x18\x02 \x03(\v2\x12.assay.v1.JobOrderR\aearlier\"\xfe\x02\n" +
 	"\rSetJobRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -548,7 +581,14 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\x06recipe\x18\x06 \x01(\tR\x06recipe\x12\x1a\n" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x16\n" +
-	"\x06expiry\x18\t \x01(\tR\x06expiry\"z\n" +
+	"\x06expiry\x18\t \x01(\tR\x06expiry\x12;\n" +
+	"\x06fields\x18\n" +
+	" \x03(\v2#.assay.v1.SetJobRequest.FieldsEntryR\x06fields\x12\x17\n" +
+	"\x04base\x18\v \x01(\x05H\x00R\x04base\x88\x01\x01\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
+	"\x05_base\"z\n" +
 	"\x0eSetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12B\n" +
 	"\x10earlier_expiries\x18\x02 \x03(\v2\x17.assay.v1.EarlierExpiryR\x0fearlierExpiries\"\x82\x01\n" +
@@ -574,7 +614,7 @@ func file_assay_v1_jobs_proto_rawDescGZIP() []byte {
 	return file_assay_v1_jobs_proto_rawDescData
 }
 
-var file_assay_v1_jobs_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_assay_v1_jobs_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_assay_v1_jobs_proto_goTypes = []any{
 	(*JobOrder)(nil),              // 0: assay.v1.JobOrder
 	(*GetJobRequest)(nil),         // 1: assay.v1.GetJobRequest
@@ -582,23 +622,27 @@ var file_assay_v1_jobs_proto_goTypes = []any{
 	(*SetJobRequest)(nil),         // 3: assay.v1.SetJobRequest
 	(*SetJobResponse)(nil),        // 4: assay.v1.SetJobResponse
 	(*EarlierExpiry)(nil),         // 5: assay.v1.EarlierExpiry
-	(*timestamppb.Timestamp)(nil), // 6: google.protobuf.Timestamp
+	nil,                           // 6: assay.v1.JobOrder.FieldsEntry
+	nil,                           // 7: assay.v1.SetJobRequest.FieldsEntry
+	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
 }
 var file_assay_v1_jobs_proto_depIdxs = []int32{
-	6, // 0: assay.v1.JobOrder.time:type_name -> google.protobuf.Timestamp
-	0, // 1: assay.v1.GetJobResponse.job:type_name -> assay.v1.JobOrder
-	0, // 2: assay.v1.GetJobResponse.earlier:type_name -> assay.v1.JobOrder
-	0, // 3: assay.v1.SetJobResponse.job:type_name -> assay.v1.JobOrder
-	5, // 4: assay.v1.SetJobResponse.earlier_expiries:type_name -> assay.v1.EarlierExpiry
-	1, // 5: assay.v1.JobService.GetJob:input_type -> assay.v1.GetJobRequest
-	3, // 6: assay.v1.JobService.SetJob:input_type -> assay.v1.SetJobRequest
-	2, // 7: assay.v1.JobService.GetJob:output_type -> assay.v1.GetJobResponse
-	4, // 8: assay.v1.JobService.SetJob:output_type -> assay.v1.SetJobResponse
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	8, // 0: assay.v1.JobOrder.time:type_name -> google.protobuf.Timestamp
+	6, // 1: assay.v1.JobOrder.fields:type_name -> assay.v1.JobOrder.FieldsEntry
+	0, // 2: assay.v1.GetJobResponse.job:type_name -> assay.v1.JobOrder
+	0, // 3: assay.v1.GetJobResponse.earlier:type_name -> assay.v1.JobOrder
+	7, // 4: assay.v1.SetJobRequest.fields:type_name -> assay.v1.SetJobRequest.FieldsEntry
+	0, // 5: assay.v1.SetJobResponse.job:type_name -> assay.v1.JobOrder
+	5, // 6: assay.v1.SetJobResponse.earlier_expiries:type_name -> assay.v1.EarlierExpiry
+	1, // 7: assay.v1.JobService.GetJob:input_type -> assay.v1.GetJobRequest
+	3, // 8: assay.v1.JobService.SetJob:input_type -> assay.v1.SetJobRequest
+	2, // 9: assay.v1.JobService.GetJob:output_type -> assay.v1.GetJobResponse
+	4, // 10: assay.v1.JobService.SetJob:output_type -> assay.v1.SetJobResponse
+	9, // [9:11] is the sub-list for method output_type
+	7, // [7:9] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_jobs_proto_init() }
@@ -607,6 +651,7 @@ func file_assay_v1_jobs_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
+	file_assay_v1_jobs_proto_msgTypes[3].OneofWrappers = []any{}
 	file_assay_v1_jobs_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -614,7 +659,7 @@ func file_assay_v1_jobs_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_jobs_proto_rawDesc), len(file_assay_v1_jobs_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

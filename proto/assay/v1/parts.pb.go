@@ -152,7 +152,9 @@ type Part struct {
 	Master bool `protobuf:"varint,30,opt,name=master,proto3" json:"master,omitempty"`
 	// The part's defects, codes and measurements. They are always included in webhook, MQTT and file deliveries. API
 	// calls include them only on request.
-	Details       *PartDetails `protobuf:"bytes,31,opt,name=details,proto3" json:"details,omitempty"`
+	Details *PartDetails `protobuf:"bytes,31,opt,name=details,proto3" json:"details,omitempty"`
+	// The plant's own named texts, from the part's frames and their job order. Each name keeps its first value.
+	Fields        map[string]string `protobuf:"bytes,40,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -393,6 +395,13 @@ func (x *Part) GetMaster() bool {
 func (x *Part) GetDetails() *PartDetails {
 	if x != nil {
 		return x.Details
+	}
+	return nil
+}
+
+func (x *Part) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
 	}
 	return nil
 }
@@ -1324,7 +1333,9 @@ type PartFilter struct {
 	From *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`
 	To   *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=to,proto3" json:"to,omitempty"`
 	// If not empty, only parts from these production lines match. The `line` filter applies as well.
-	Lines         []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
+	Lines []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
+	// One of the plant's own fields as NAME=VALUE, such as cavity=3.
+	Field         string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1441,6 +1452,13 @@ func (x *PartFilter) GetLines() []string {
 		return x.Lines
 	}
 	return nil
+}
+
+func (x *PartFilter) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
 }
 
 type GetPartRequest struct {
@@ -2618,7 +2636,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\a\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xea\b\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2652,7 +2670,11 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
 	"\acarrier\x18\x1d \x01(\bR\acarrier\x12\x16\n" +
 	"\x06master\x18\x1e \x01(\bR\x06master\x12/\n" +
-	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\"\xf7\x02\n" +
+	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\x122\n" +
+	"\x06fields\x18( \x03(\v2\x1a.assay.v1.Part.FieldsEntryR\x06fields\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf7\x02\n" +
 	"\vPartDetails\x12.\n" +
 	"\adefects\x18\x01 \x03(\v2\x14.assay.v1.PartDefectR\adefects\x12!\n" +
 	"\fdefect_count\x18\x02 \x01(\x05R\vdefectCount\x12+\n" +
@@ -2731,7 +2753,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +
 	"\x06frames\x18\x03 \x01(\x05R\x06frames\x12\x1d\n" +
 	"\n" +
-	"result_ids\x18\x04 \x03(\tR\tresultIds\"\xed\x02\n" +
+	"result_ids\x18\x04 \x03(\tR\tresultIds\"\x83\x03\n" +
 	"\n" +
 	"PartFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
@@ -2747,7 +2769,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\":\n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\x12\x14\n" +
+	"\x05field\x18( \x01(\tR\x05field\":\n" +
 	"\x0eGetPartRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\adetails\x18\x02 \x01(\bR\adetails\"5\n" +
@@ -2865,7 +2888,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
@@ -2898,83 +2921,85 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*UnitResult)(nil),                     // 28: assay.v1.UnitResult
 	(*FreePartsRequest)(nil),               // 29: assay.v1.FreePartsRequest
 	(*FreePartsResponse)(nil),              // 30: assay.v1.FreePartsResponse
-	(Verdict)(0),                           // 31: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 32: google.protobuf.Timestamp
-	(*Box)(nil),                            // 33: assay.v1.Box
-	(DispositionKind)(0),                   // 34: assay.v1.DispositionKind
-	(*ToolValue)(nil),                      // 35: assay.v1.ToolValue
-	(*EffectiveVerdict)(nil),               // 36: assay.v1.EffectiveVerdict
-	(*durationpb.Duration)(nil),            // 37: google.protobuf.Duration
-	(*NewDisposition)(nil),                 // 38: assay.v1.NewDisposition
-	(*Problem)(nil),                        // 39: assay.v1.Problem
+	nil,                                    // 31: assay.v1.Part.FieldsEntry
+	(Verdict)(0),                           // 32: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 33: google.protobuf.Timestamp
+	(*Box)(nil),                            // 34: assay.v1.Box
+	(DispositionKind)(0),                   // 35: assay.v1.DispositionKind
+	(*ToolValue)(nil),                      // 36: assay.v1.ToolValue
+	(*EffectiveVerdict)(nil),               // 37: assay.v1.EffectiveVerdict
+	(*durationpb.Duration)(nil),            // 38: google.protobuf.Duration
+	(*NewDisposition)(nil),                 // 39: assay.v1.NewDisposition
+	(*Problem)(nil),                        // 40: assay.v1.Problem
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	31, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	32, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	11, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	32, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	32, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	32, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	33, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	33, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	33, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
 	7,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	8,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
-	3,  // 8: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
-	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
-	6,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
-	5,  // 11: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
-	33, // 12: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	34, // 13: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	35, // 14: assay.v1.PartDefect.value:type_name -> assay.v1.ToolValue
-	36, // 15: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
-	35, // 16: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
-	0,  // 17: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	31, // 18: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	32, // 19: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
-	1,  // 20: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	31, // 21: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	31, // 22: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	32, // 23: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	32, // 24: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 25: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	12, // 26: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 27: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	12, // 28: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	37, // 29: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
-	12, // 30: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 31: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 32: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	38, // 33: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 34: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	32, // 35: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 36: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	32, // 37: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	28, // 38: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	26, // 39: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	39, // 40: assay.v1.CheckInterlockResponse.problem:type_name -> assay.v1.Problem
-	5,  // 41: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
-	27, // 42: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
-	13, // 43: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 44: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 45: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 46: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 47: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 48: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 49: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 50: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	29, // 51: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	14, // 52: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 53: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 54: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 55: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 56: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 57: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 58: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 59: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	30, // 60: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	52, // [52:61] is the sub-list for method output_type
-	43, // [43:52] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	31, // 8: assay.v1.Part.fields:type_name -> assay.v1.Part.FieldsEntry
+	3,  // 9: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
+	4,  // 10: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
+	6,  // 11: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
+	5,  // 12: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
+	34, // 13: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	35, // 14: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	36, // 15: assay.v1.PartDefect.value:type_name -> assay.v1.ToolValue
+	37, // 16: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	36, // 17: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
+	0,  // 18: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	32, // 19: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	33, // 20: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 21: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	32, // 22: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	32, // 23: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	33, // 24: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	33, // 25: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 26: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	12, // 27: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 28: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	12, // 29: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	38, // 30: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	12, // 31: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 32: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 33: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	39, // 34: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 35: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	33, // 36: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 37: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	33, // 38: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	28, // 39: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	26, // 40: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	40, // 41: assay.v1.CheckInterlockResponse.problem:type_name -> assay.v1.Problem
+	5,  // 42: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
+	27, // 43: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
+	13, // 44: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 45: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 46: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 47: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 48: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 49: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 50: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 51: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	29, // 52: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 53: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 54: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 55: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 56: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 57: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 58: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 59: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 60: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	30, // 61: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	53, // [53:62] is the sub-list for method output_type
+	44, // [44:53] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -2994,7 +3019,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -354,6 +354,8 @@ type FrameInfo struct {
 	CameraSettings string `protobuf:"bytes,16,opt,name=camera_settings,json=cameraSettings,proto3" json:"camera_settings,omitempty"`
 	// The expiry date that the job order stated for the frame's lot, such as 2029-01-31. Empty if there was none.
 	Expiry string `protobuf:"bytes,17,opt,name=expiry,proto3" json:"expiry,omitempty"`
+	// The plant's own named texts, from the frame and from its job order.
+	Fields map[string]string `protobuf:"bytes,40,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Where the part lay on its belt at the time `captured_at`. Absent unless the image is the window of a belt.
 	Window        *BeltWindow `protobuf:"bytes,18,opt,name=window,proto3,oneof" json:"window,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -507,6 +509,13 @@ func (x *FrameInfo) GetExpiry() string {
 		return x.Expiry
 	}
 	return ""
+}
+
+func (x *FrameInfo) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
 }
 
 func (x *FrameInfo) GetWindow() *BeltWindow {
@@ -1301,7 +1310,9 @@ type ResultFilter struct {
 	// to see results both enter and leave the review queue.
 	Flagged bool `protobuf:"varint,23,opt,name=flagged,proto3" json:"flagged,omitempty"`
 	// Leaves out the known parts that are used to test a station (challenge parts).
-	Products      bool `protobuf:"varint,24,opt,name=products,proto3" json:"products,omitempty"`
+	Products bool `protobuf:"varint,24,opt,name=products,proto3" json:"products,omitempty"`
+	// One of the plant's own fields as NAME=VALUE, such as cavity=3.
+	Field         string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1495,6 +1506,13 @@ func (x *ResultFilter) GetProducts() bool {
 		return x.Products
 	}
 	return false
+}
+
+func (x *ResultFilter) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
 }
 
 type ListResultsRequest struct {
@@ -1782,7 +1800,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
 	"superseded\x12\x16\n" +
-	"\x06master\x18\x11 \x01(\bR\x06master\"\xdc\x04\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\"\xd0\x05\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1804,8 +1822,12 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"local_time\x18\x0f \x01(\tR\tlocalTime\x12'\n" +
 	"\x0fcamera_settings\x18\x10 \x01(\tR\x0ecameraSettings\x12\x16\n" +
-	"\x06expiry\x18\x11 \x01(\tR\x06expiry\x121\n" +
-	"\x06window\x18\x12 \x01(\v2\x14.assay.v1.BeltWindowH\x01R\x06window\x88\x01\x01B\n" +
+	"\x06expiry\x18\x11 \x01(\tR\x06expiry\x127\n" +
+	"\x06fields\x18( \x03(\v2\x1f.assay.v1.FrameInfo.FieldsEntryR\x06fields\x121\n" +
+	"\x06window\x18\x12 \x01(\v2\x14.assay.v1.BeltWindowH\x01R\x06window\x88\x01\x01\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
 	"\n" +
 	"\b_encoderB\t\n" +
 	"\a_window\"\xa7\x02\n" +
@@ -1871,7 +1893,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\tas_stored\x18\x04 \x01(\bR\basStored\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\fR\x05image\"\xaa\x05\n" +
+	"\x05image\x18\x02 \x01(\fR\x05image\"\xc0\x05\n" +
 	"\fResultFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x15\n" +
 	"\x06run_id\x18\x02 \x01(\tR\x05runId\x12\x10\n" +
@@ -1897,7 +1919,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
 	"\aflagged\x18\x17 \x01(\bR\aflagged\x12\x1a\n" +
-	"\bproducts\x18\x18 \x01(\bR\bproducts\"\xd3\x01\n" +
+	"\bproducts\x18\x18 \x01(\bR\bproducts\x12\x14\n" +
+	"\x05field\x18( \x01(\tR\x05field\"\xd3\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -1950,7 +1973,7 @@ func file_assay_v1_results_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_results_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_results_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_assay_v1_results_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_assay_v1_results_proto_goTypes = []any{
 	(DispositionKind)(0),               // 0: assay.v1.DispositionKind
 	(Simulated)(0),                     // 1: assay.v1.Simulated
@@ -1969,66 +1992,68 @@ var file_assay_v1_results_proto_goTypes = []any{
 	(*ListResultsResponse)(nil),        // 14: assay.v1.ListResultsResponse
 	(*WatchResultsRequest)(nil),        // 15: assay.v1.WatchResultsRequest
 	(*WatchResultsResponse)(nil),       // 16: assay.v1.WatchResultsResponse
-	(*FrameKey)(nil),                   // 17: assay.v1.FrameKey
-	(*EffectiveVerdict)(nil),           // 18: assay.v1.EffectiveVerdict
-	(*Judgement)(nil),                  // 19: assay.v1.Judgement
-	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
-	(*BeltWindow)(nil),                 // 22: assay.v1.BeltWindow
-	(ImageFormat)(0),                   // 23: assay.v1.ImageFormat
-	(ImageState)(0),                    // 24: assay.v1.ImageState
-	(Verdict)(0),                       // 25: assay.v1.Verdict
-	(Source)(0),                        // 26: assay.v1.Source
-	(*Box)(nil),                        // 27: assay.v1.Box
+	nil,                                // 17: assay.v1.FrameInfo.FieldsEntry
+	(*FrameKey)(nil),                   // 18: assay.v1.FrameKey
+	(*EffectiveVerdict)(nil),           // 19: assay.v1.EffectiveVerdict
+	(*Judgement)(nil),                  // 20: assay.v1.Judgement
+	(*timestamppb.Timestamp)(nil),      // 21: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 22: google.protobuf.Duration
+	(*BeltWindow)(nil),                 // 23: assay.v1.BeltWindow
+	(ImageFormat)(0),                   // 24: assay.v1.ImageFormat
+	(ImageState)(0),                    // 25: assay.v1.ImageState
+	(Verdict)(0),                       // 26: assay.v1.Verdict
+	(Source)(0),                        // 27: assay.v1.Source
+	(*Box)(nil),                        // 28: assay.v1.Box
 }
 var file_assay_v1_results_proto_depIdxs = []int32{
-	17, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
-	18, // 1: assay.v1.Result.effective:type_name -> assay.v1.EffectiveVerdict
+	18, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
+	19, // 1: assay.v1.Result.effective:type_name -> assay.v1.EffectiveVerdict
 	3,  // 2: assay.v1.Result.frame:type_name -> assay.v1.FrameInfo
 	4,  // 3: assay.v1.Result.image:type_name -> assay.v1.ImageInfo
-	19, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
+	20, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
 	5,  // 5: assay.v1.Result.announced:type_name -> assay.v1.Announcement
 	6,  // 6: assay.v1.Result.dispositions:type_name -> assay.v1.Disposition
-	20, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
-	20, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
-	20, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
-	21, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
-	22, // 11: assay.v1.FrameInfo.window:type_name -> assay.v1.BeltWindow
-	23, // 12: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
-	24, // 13: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
-	25, // 14: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
-	26, // 15: assay.v1.Announcement.source:type_name -> assay.v1.Source
-	20, // 16: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
-	0,  // 17: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
-	20, // 18: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
-	27, // 19: assay.v1.Disposition.box:type_name -> assay.v1.Box
-	0,  // 20: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
-	27, // 21: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
-	7,  // 22: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	2,  // 23: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
-	17, // 24: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
-	2,  // 25: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
-	25, // 26: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
-	20, // 27: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
-	20, // 28: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 29: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
-	12, // 30: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 31: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
-	12, // 32: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 33: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
-	10, // 34: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
-	13, // 35: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
-	15, // 36: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
-	8,  // 37: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
-	11, // 38: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
-	14, // 39: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
-	16, // 40: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
-	9,  // 41: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
-	38, // [38:42] is the sub-list for method output_type
-	34, // [34:38] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	21, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
+	21, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
+	21, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
+	22, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
+	17, // 11: assay.v1.FrameInfo.fields:type_name -> assay.v1.FrameInfo.FieldsEntry
+	23, // 12: assay.v1.FrameInfo.window:type_name -> assay.v1.BeltWindow
+	24, // 13: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
+	25, // 14: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
+	26, // 15: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
+	27, // 16: assay.v1.Announcement.source:type_name -> assay.v1.Source
+	21, // 17: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
+	0,  // 18: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
+	21, // 19: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
+	28, // 20: assay.v1.Disposition.box:type_name -> assay.v1.Box
+	0,  // 21: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
+	28, // 22: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
+	7,  // 23: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	2,  // 24: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
+	18, // 25: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
+	2,  // 26: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
+	26, // 27: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
+	21, // 28: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
+	21, // 29: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 30: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
+	12, // 31: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 32: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
+	12, // 33: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 34: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
+	10, // 35: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
+	13, // 36: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
+	15, // 37: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
+	8,  // 38: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
+	11, // 39: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
+	14, // 40: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
+	16, // 41: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
+	9,  // 42: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
+	39, // [39:43] is the sub-list for method output_type
+	35, // [35:39] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_results_proto_init() }
@@ -2045,7 +2070,7 @@ func file_assay_v1_results_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_results_proto_rawDesc), len(file_assay_v1_results_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

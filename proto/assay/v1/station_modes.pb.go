@@ -105,7 +105,11 @@ type Station struct {
 	// The code and parameters of `warning`. Absent if there is no warning.
 	CodedWarning *Problem `protobuf:"bytes,14,opt,name=coded_warning,json=codedWarning,proto3" json:"coded_warning,omitempty"`
 	// A machine-readable form of `reason`. Absent if there is no problem.
-	Problem       *Problem `protobuf:"bytes,13,opt,name=problem,proto3" json:"problem,omitempty"`
+	Problem *Problem `protobuf:"bytes,13,opt,name=problem,proto3" json:"problem,omitempty"`
+	// Changes whenever the station's mode changes. It is 0 if the mode has never been set.
+	ModeRevision int64 `protobuf:"varint,40,opt,name=mode_revision,json=modeRevision,proto3" json:"mode_revision,omitempty"`
+	// True if the station was retired after it had inspected parts, and has not been used since.
+	Retired       bool `protobuf:"varint,41,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -236,6 +240,20 @@ func (x *Station) GetProblem() *Problem {
 		return x.Problem
 	}
 	return nil
+}
+
+func (x *Station) GetModeRevision() int64 {
+	if x != nil {
+		return x.ModeRevision
+	}
+	return 0
+}
+
+func (x *Station) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
 }
 
 // The last switch of a station's mode.
@@ -738,7 +756,9 @@ type ListStationsRequest struct {
 	// Empty: all.
 	Line string `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	// Set this together with `line` to get one station with all its details. An unknown station returns NOT_FOUND.
-	Station       string `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	Station string `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	// List the retired stations instead of the others.
+	Retired       bool `protobuf:"varint,3,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -785,6 +805,13 @@ func (x *ListStationsRequest) GetStation() string {
 		return x.Station
 	}
 	return ""
+}
+
+func (x *ListStationsRequest) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
 }
 
 type ListStationsResponse struct {
@@ -946,7 +973,10 @@ type SetStationModeRequest struct {
 	// For the audit log. Required.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
-	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	// The Station.mode_revision that the requester has seen. If it is given, the call returns ABORTED instead of undoing
+	// a switch that somebody else has made since.
+	Base          *int64 `protobuf:"varint,6,opt,name=base,proto3,oneof" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1016,6 +1046,13 @@ func (x *SetStationModeRequest) GetBy() string {
 	return ""
 }
 
+func (x *SetStationModeRequest) GetBase() int64 {
+	if x != nil && x.Base != nil {
+		return *x.Base
+	}
+	return 0
+}
+
 type SetStationModeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Station       *Station               `protobuf:"bytes,1,opt,name=station,proto3" json:"station,omitempty"`
@@ -1065,7 +1102,11 @@ type RemoveStationRequest struct {
 	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	// The requester's name. If the caller has a credential, the credential's name is used instead.
-	By            string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// For the audit log.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// As in SetStationModeRequest.
+	Base          *int64 `protobuf:"varint,5,opt,name=base,proto3,oneof" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1119,6 +1160,20 @@ func (x *RemoveStationRequest) GetBy() string {
 		return x.By
 	}
 	return ""
+}
+
+func (x *RemoveStationRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RemoveStationRequest) GetBase() int64 {
+	if x != nil && x.Base != nil {
+		return *x.Base
+	}
+	return 0
 }
 
 type RemoveStationResponse struct {
@@ -1287,7 +1342,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x16assay/v1/adapter.proto\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x04\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x16assay/v1/adapter.proto\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x04\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1304,7 +1359,9 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\thandshake\x18\v \x01(\v2\x13.assay.v1.HandshakeR\thandshake\x12\x18\n" +
 	"\awarning\x18\f \x01(\tR\awarning\x126\n" +
 	"\rcoded_warning\x18\x0e \x01(\v2\x11.assay.v1.ProblemR\fcodedWarning\x12+\n" +
-	"\aproblem\x18\r \x01(\v2\x11.assay.v1.ProblemR\aproblem\"d\n" +
+	"\aproblem\x18\r \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12#\n" +
+	"\rmode_revision\x18( \x01(\x03R\fmodeRevision\x12\x18\n" +
+	"\aretired\x18) \x01(\bR\aretired\"d\n" +
 	"\n" +
 	"ModeChange\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x0e\n" +
@@ -1355,10 +1412,11 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
 	"\b_refusalB\t\n" +
 	"\a_defectB\b\n" +
-	"\x06_cause\"C\n" +
+	"\x06_cause\"]\n" +
 	"\x13ListStationsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\"E\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x18\n" +
+	"\aretired\x18\x03 \x01(\bR\aretired\"E\n" +
 	"\x14ListStationsResponse\x12-\n" +
 	"\bstations\x18\x01 \x03(\v2\x11.assay.v1.StationR\bstations\"T\n" +
 	"\x14CreateStationRequest\x12\x12\n" +
@@ -1366,19 +1424,24 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\"D\n" +
 	"\x15CreateStationResponse\x12+\n" +
-	"\astation\x18\x01 \x01(\v2\x11.assay.v1.StationR\astation\"\x98\x01\n" +
+	"\astation\x18\x01 \x01(\v2\x11.assay.v1.StationR\astation\"\xba\x01\n" +
 	"\x15SetStationModeRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
 	"\x04mode\x18\x03 \x01(\x0e2\x15.assay.v1.StationModeR\x04mode\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x05 \x01(\tR\x02by\"E\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12\x17\n" +
+	"\x04base\x18\x06 \x01(\x03H\x00R\x04base\x88\x01\x01B\a\n" +
+	"\x05_base\"E\n" +
 	"\x16SetStationModeResponse\x12+\n" +
-	"\astation\x18\x01 \x01(\v2\x11.assay.v1.StationR\astation\"T\n" +
+	"\astation\x18\x01 \x01(\v2\x11.assay.v1.StationR\astation\"\x8e\x01\n" +
 	"\x14RemoveStationRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"\x17\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
+	"\x04base\x18\x05 \x01(\x03H\x00R\x04base\x88\x01\x01B\a\n" +
+	"\x05_base\"\x17\n" +
 	"\x15RemoveStationResponse\"\\\n" +
 	"\x16ListSetupFramesRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
@@ -1501,6 +1564,8 @@ func file_assay_v1_station_modes_proto_init() {
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_station_modes_proto_msgTypes[5].OneofWrappers = []any{}
+	file_assay_v1_station_modes_proto_msgTypes[10].OneofWrappers = []any{}
+	file_assay_v1_station_modes_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

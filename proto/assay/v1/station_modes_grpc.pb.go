@@ -35,13 +35,14 @@ type SetupServiceClient interface {
 	// Lists the known stations. A station is known if it has a mode, job order, camera or PLC, or if it inspected parts
 	// in the last seven days.
 	ListStations(ctx context.Context, in *ListStationsRequest, opts ...grpc.CallOption) (*ListStationsResponse, error)
-	// Creates a station, which starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if any recorded
-	// result refers to it.
+	// Creates a station, or brings back a retired one. It starts in setup mode. Returns ALREADY_EXISTS if the station
+	// exists, or if it was never retired and a recorded result refers to it.
 	CreateStation(ctx context.Context, in *CreateStationRequest, opts ...grpc.CallOption) (*CreateStationResponse, error)
 	// Switches a station between setup mode and production. The new mode applies to images taken after the call returns.
 	// The call is safe to repeat.
 	SetStationMode(ctx context.Context, in *SetStationModeRequest, opts ...grpc.CallOption) (*SetStationModeResponse, error)
-	// Removes a station that was created by mistake. FAILED_PRECONDITION if it has a camera, a PLC or a result.
+	// Retires a station: it leaves the list, and its job order and its alarms end. Its results stay, and its findings
+	// stop their parts until a person ends them. FAILED_PRECONDITION if it has a camera or a PLC.
 	RemoveStation(ctx context.Context, in *RemoveStationRequest, opts ...grpc.CallOption) (*RemoveStationResponse, error)
 	// Lists the frames that a station captured in setup mode. Only frames with a stored image are included.
 	ListSetupFrames(ctx context.Context, in *ListSetupFramesRequest, opts ...grpc.CallOption) (*ListSetupFramesResponse, error)
@@ -114,13 +115,14 @@ type SetupServiceServer interface {
 	// Lists the known stations. A station is known if it has a mode, job order, camera or PLC, or if it inspected parts
 	// in the last seven days.
 	ListStations(context.Context, *ListStationsRequest) (*ListStationsResponse, error)
-	// Creates a station, which starts in setup mode. Returns ALREADY_EXISTS if the station exists, or if any recorded
-	// result refers to it.
+	// Creates a station, or brings back a retired one. It starts in setup mode. Returns ALREADY_EXISTS if the station
+	// exists, or if it was never retired and a recorded result refers to it.
 	CreateStation(context.Context, *CreateStationRequest) (*CreateStationResponse, error)
 	// Switches a station between setup mode and production. The new mode applies to images taken after the call returns.
 	// The call is safe to repeat.
 	SetStationMode(context.Context, *SetStationModeRequest) (*SetStationModeResponse, error)
-	// Removes a station that was created by mistake. FAILED_PRECONDITION if it has a camera, a PLC or a result.
+	// Retires a station: it leaves the list, and its job order and its alarms end. Its results stay, and its findings
+	// stop their parts until a person ends them. FAILED_PRECONDITION if it has a camera or a PLC.
 	RemoveStation(context.Context, *RemoveStationRequest) (*RemoveStationResponse, error)
 	// Lists the frames that a station captured in setup mode. Only frames with a stored image are included.
 	ListSetupFrames(context.Context, *ListSetupFramesRequest) (*ListSetupFramesResponse, error)

@@ -58,7 +58,7 @@ func TestCamerasOfTwoNodesFollowThePartsFindings(t *testing.T) {
 	judge(cam, "", "PC1", "NG", inspection.ReasonDefect)
 	judge(cam, "", "PC1", "OK", inspection.ReasonFinding)
 	detail := judge(twin, "", "PC1", "OK", inspection.ReasonFinding).Answer.Judgement.Detail
-	if !strings.Contains(detail, `run 1 at line-1/aoi (product "labelled") has a called defect`) {
+	if !strings.Contains(detail, `run 1 at line-1/aoi (product "labelled") has a defect`) {
 		t.Errorf("got %q, want the station of the defect", detail)
 	}
 

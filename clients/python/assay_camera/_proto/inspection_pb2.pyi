@@ -19,7 +19,14 @@ JOB_CLASS_BULK: JobClass
 JOB_CLASS_BACKGROUND: JobClass
 
 class InspectImageRequest(_message.Message):
-    __slots__ = ("recipe", "image", "serial", "lot", "view", "reference", "run_id", "line", "station", "camera", "idempotency_key", "age", "budget", "camera_settings", "sensor", "camera_serial", "simulated", "interlock")
+    __slots__ = ("recipe", "image", "serial", "lot", "view", "reference", "run_id", "line", "station", "camera", "idempotency_key", "age", "budget", "camera_settings", "sensor", "camera_serial", "simulated", "interlock", "fields")
+    class FieldsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     RECIPE_FIELD_NUMBER: _ClassVar[int]
     IMAGE_FIELD_NUMBER: _ClassVar[int]
     SERIAL_FIELD_NUMBER: _ClassVar[int]
@@ -38,6 +45,7 @@ class InspectImageRequest(_message.Message):
     CAMERA_SERIAL_FIELD_NUMBER: _ClassVar[int]
     SIMULATED_FIELD_NUMBER: _ClassVar[int]
     INTERLOCK_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
     recipe: str
     image: bytes
     serial: str
@@ -56,7 +64,8 @@ class InspectImageRequest(_message.Message):
     camera_serial: str
     simulated: bool
     interlock: bool
-    def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ..., interlock: bool = ...) -> None: ...
+    fields: _containers.ScalarMap[str, str]
+    def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ..., interlock: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class InspectImageResponse(_message.Message):
     __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe", "objects", "interlock")
@@ -283,7 +292,14 @@ class Job(_message.Message):
     def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., guest: bool = ..., link_test: bool = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
-    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat")
+    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat", "fields")
+    class FieldsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     SEQ_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     VIEW_FIELD_NUMBER: _ClassVar[int]
@@ -311,6 +327,7 @@ class FrameHeader(_message.Message):
     CAMERA_SETTINGS_FIELD_NUMBER: _ClassVar[int]
     CAMERA_SERIAL_FIELD_NUMBER: _ClassVar[int]
     DELIBERATE_REPEAT_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
     seq: int
     attempt: int
     view: str
@@ -338,7 +355,8 @@ class FrameHeader(_message.Message):
     camera_settings: str
     camera_serial: str
     deliberate_repeat: bool
-    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ...) -> None: ...
+    fields: _containers.ScalarMap[str, str]
+    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Announced(_message.Message):
     __slots__ = ("seq", "verdict", "reason", "at", "simulated", "age", "sent")
@@ -427,7 +445,7 @@ class Unobserved(_message.Message):
     def __init__(self, report: _Optional[int] = ..., number: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., video_time: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., recipe: _Optional[str] = ..., lot: _Optional[str] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("seq", "result_id", "verdict", "effective", "judgement", "recorded", "repeated", "duplicate")
+    __slots__ = ("seq", "result_id", "verdict", "effective", "judgement", "recorded", "repeated", "duplicate", "warning")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     RESULT_ID_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
@@ -436,6 +454,7 @@ class Answer(_message.Message):
     RECORDED_FIELD_NUMBER: _ClassVar[int]
     REPEATED_FIELD_NUMBER: _ClassVar[int]
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     seq: int
     result_id: str
     verdict: _types_pb2.Verdict
@@ -444,7 +463,8 @@ class Answer(_message.Message):
     recorded: bool
     repeated: bool
     duplicate: bool
-    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.EffectiveVerdict, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ..., duplicate: bool = ...) -> None: ...
+    warning: str
+    def __init__(self, seq: _Optional[int] = ..., result_id: _Optional[str] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., effective: _Optional[_Union[_types_pb2.EffectiveVerdict, _Mapping]] = ..., judgement: _Optional[_Union[_types_pb2.Judgement, _Mapping]] = ..., recorded: bool = ..., repeated: bool = ..., duplicate: bool = ..., warning: _Optional[str] = ...) -> None: ...
 
 class RecipeAssignment(_message.Message):
     __slots__ = ("recipe",)

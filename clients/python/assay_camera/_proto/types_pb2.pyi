@@ -321,7 +321,7 @@ class Heatmap(_message.Message):
     def __init__(self, png: _Optional[bytes] = ..., area: _Optional[_Union[Box, _Mapping]] = ..., low: _Optional[float] = ..., high: _Optional[float] = ...) -> None: ...
 
 class ImageStats(_message.Message):
-    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen", "sharpness_scale", "part_is_cut")
+    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose", "misshapen", "sharpness_scale", "part_is_cut", "is_window")
     WIDTH_FIELD_NUMBER: _ClassVar[int]
     HEIGHT_FIELD_NUMBER: _ClassVar[int]
     MEAN_FIELD_NUMBER: _ClassVar[int]
@@ -335,6 +335,7 @@ class ImageStats(_message.Message):
     MISSHAPEN_FIELD_NUMBER: _ClassVar[int]
     SHARPNESS_SCALE_FIELD_NUMBER: _ClassVar[int]
     PART_IS_CUT_FIELD_NUMBER: _ClassVar[int]
+    IS_WINDOW_FIELD_NUMBER: _ClassVar[int]
     width: int
     height: int
     mean: float
@@ -348,7 +349,8 @@ class ImageStats(_message.Message):
     misshapen: bool
     sharpness_scale: int
     part_is_cut: bool
-    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ..., sharpness_scale: _Optional[int] = ..., part_is_cut: bool = ...) -> None: ...
+    is_window: bool
+    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ..., misshapen: bool = ..., sharpness_scale: _Optional[int] = ..., part_is_cut: bool = ..., is_window: bool = ...) -> None: ...
 
 class Timings(_message.Message):
     __slots__ = ("receive", "queue", "decode", "compute_input", "compute_infer", "compute_output", "forward", "commit")

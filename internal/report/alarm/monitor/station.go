@@ -197,7 +197,7 @@ func (s *station) checkLate(tr *tracker, r alarm.Rule, number int64, late bool) 
 	case n >= r.Count:
 		tr.trigger(
 			s.key(r.Kind, ""),
-			"%d of the last %d frames were not answered within their budget and got the fallback verdict: "+
+			"%d of the last %d frames were not inspected in time, so their parts did not pass: "+
 				"check the node's load and the network, or raise the recipe's budget",
 			n,
 			len(s.Answers.Numbers),

@@ -120,7 +120,7 @@ func UnitsInspected(source string, run trace.Run, d interlock.Decision, results 
 		if f.Station != "" {
 			name += fmt.Sprintf(" of %q at %s/%s", f.Serial, f.Line, f.Station)
 		}
-		addStep(name, failed, "a defect, bad decision or hold from that run still applies")
+		addStep(name, failed, "a defect, an operator's rejection or a hold from that inspection still applies")
 	}
 	u.OverallResult = testResult(verdict)
 	if !d.Allowed() && verdict == inspection.Pass {
@@ -183,6 +183,10 @@ func frameStep(r inspection.Result) step {
 		for _, v := range g.Values {
 			s.Comments += fmt.Sprintf("; %s: %v", g.Name, v)
 		}
+	}
+	// UnitsInspected has no place for a plant's own fields either. They come last, so that a reader can find the JSON.
+	if r.Frame.Fields != "" {
+		s.Comments += "; fields: " + string(r.Frame.Fields)
 	}
 	if s.Result == errored {
 		s.Error = string(r.Effective.Reason)

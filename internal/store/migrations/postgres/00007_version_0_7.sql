@@ -6,6 +6,11 @@ ALTER TABLE results ADD COLUMN max_age BIGINT NOT NULL DEFAULT 0;
 -- answer is the start of the body with which a webhook refused the part.
 ALTER TABLE dead_letters ADD COLUMN answer TEXT COLLATE "C" NOT NULL DEFAULT '';
 
+-- fields contains the plant's own fields as a JSON object, or is empty if there are none. See inspection.Fields.
+ALTER TABLE results ADD COLUMN fields TEXT COLLATE "C" NOT NULL DEFAULT '';
+ALTER TABLE parts ADD COLUMN fields TEXT COLLATE "C" NOT NULL DEFAULT '';
+ALTER TABLE job_orders ADD COLUMN fields TEXT COLLATE "C" NOT NULL DEFAULT '';
+
 -- examined counts the parts that the search has found in the scope. It is NULL for a containment from before this
 -- migration.
 ALTER TABLE containments ADD COLUMN examined BIGINT;

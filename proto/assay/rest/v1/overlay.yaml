@@ -131,7 +131,7 @@ tags:
   - name: Inspection
     description: One call inspects one image, and records the result.
   - name: Parts
-    services: [PartService, DeliveryService]
+    services: [PartService, DeliveryService, WebhookService]
     description: >-
       What an MES needs. A part is one run: one inspection of a serial at one station, made up of its frames.
   - name: Jobs
@@ -312,6 +312,7 @@ operations:
       "410": *discarded
       "422": *undecodable
   getImageTile: *resultCrop
+  getMarkedImage: *resultCrop
   getReplayImageView: *resultCrop
   getTestImage: *image
   getTestImagePng: *png
@@ -460,6 +461,10 @@ operations:
   inspectImage:
     parameters:
       - { name: Idempotency-Key, in: header, description: Another way to give `idempotency_key`., schema: { type: string } }
+      - name: field
+        in: query
+        description: One of the plant's own fields as NAME=VALUE, such as cavity=3. Repeat it for up to 16 fields.
+        schema: { type: array, items: { type: string } }
     requestBody:
       required: true
       content:
