@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -17,6 +18,7 @@ func plantFields(t *testing.T, s Store) {
 		e.Frame.Serial = serial
 		e.Frame.RunID = serial
 		e.Frame.Fields = fields
+		e.Image.XXH128 = fmt.Sprintf("%032x", seq) // The same image again would be a duplicate.
 		check(t, s.Commit(t.Context(), []inspection.Entry{e}))
 		return e
 	}
