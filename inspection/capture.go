@@ -31,6 +31,10 @@ type Capture struct {
 	// Order is the start time of the job order that applied to the frame. It is BeforeOrders if the node knew of no job
 	// order, and 0 if the frame is exempt from job orders.
 	Order Instant `json:"Order"`
+	// Sample is true for a file from a folder of samples. See AtStation.
+	Sample bool `json:"Sample,omitzero"`
+	// OldFile is true if the date of the frame's file keeps the frame from passing.
+	OldFile bool `json:"-"`
 
 	// The following fields are set by Frame.SetModeAtCapture.
 	ModeAtCapture ModeAtCapture `json:"Taken,omitzero"`
@@ -40,6 +44,15 @@ type Capture struct {
 	// Simulated preserves the sender's own Simulated flag for a frame taken in setup mode. It is needed because the
 	// node marks all setup frames as simulated.
 	Simulated bool `json:"Simulated,omitzero"`
+}
+
+// AtStation returns the time that decides the station's mode and job order for an image that was taken at the given
+// time. For a sample, that is when the file came into its folder, whatever its date is.
+func (c Capture) AtStation(at CaptureTime) CaptureTime {
+	if c.Sample {
+		at.Earliest = at.Taken
+	}
+	return at
 }
 
 // BeforeOrders is the value of Capture.Order when the node knew of no job order for the frame.

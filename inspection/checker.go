@@ -162,6 +162,7 @@ type RegionDefect struct {
 	Detail string // a human-readable explanation
 	Review bool   // Review makes the defect give REVIEW instead of FAIL.
 	Place  Box    // Place is where the defect is, in frame pixels. The zero value means the whole region.
+	Fill   Fault  // Fill becomes Defect.Fill.
 }
 
 func (r ToolResult) isEmpty() bool {

@@ -15,8 +15,11 @@ func (d Defect) ValueName() string {
 
 // Kind returns the defect's class. For an out-of-limits measurement, the class does not say what was measured, so Kind
 // appends the names of the region and the measurement, as in "above_limit rim/diameter". For a missing edge, Kind
-// appends the region, as in "edge_not_found level".
+// appends the region, as in "edge_not_found level", and also a known Fill, as in "edge_not_found level/full".
 func (d Defect) Kind() string {
+	if d.Fill != "" {
+		return d.Class + " " + d.Region + "/" + string(d.Fill)
+	}
 	if d.Class == ClassEdgeNotFound && d.Region != "" {
 		return d.Class + " " + d.Region
 	}

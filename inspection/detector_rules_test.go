@@ -198,7 +198,7 @@ func TestKeysOfObjectsAreChecked(t *testing.T) {
 		"{foreign_contrast: 30, max_dust_px: 9}":       "background",
 		"{ranges: [{grey: [1, 2]}]}":                   "background",
 		"{ranges: [{class: cap}, {class: cap}]}":       "the same objects",
-		"{total: {min: 3, max: 2}}":                    "allows no count",
+		"{total: {min: 3, max: 2}}":                    "is above the upper limit",
 		"{total: 3}\ndetector: defects":                "only a taught detector of parts",
 		"{background: [1, 2, 3], foreign_contrast: 9}": "max_dust_px",
 	} {

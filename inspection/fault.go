@@ -13,6 +13,10 @@ const (
 	FaultTooLow   Fault = "too_low"   // One of Tool.NamedValues is below its lower limit.
 	FaultTooHigh  Fault = "too_high"  // One of Tool.NamedValues is above its upper limit.
 	FaultNotFound Fault = "not_found" // The tool has found no edge to measure, or no barcode to read.
+	// FaultFull means that a gauge has found no level, because its whole region has the shade of the liquid.
+	FaultFull Fault = "full"
+	// FaultEmpty means that a gauge has found no level, because its whole region has the shade of the air.
+	FaultEmpty Fault = "empty"
 )
 
 // FaultName is what a plant calls a Fault. It changes neither the defect's class nor the verdict.
@@ -42,8 +46,11 @@ func (t Tool) NamedValues() []string {
 }
 
 // FaultOf returns the Fault that one of the tool's defects stands for, or "" if a recipe cannot name that defect.
+// A full or empty region counts as FaultNotFound unless the tool has a name for that case.
 func (t Tool) FaultOf(d Defect) Fault {
-	switch {
+	switch _, hasOwnName := t.Faults[d.Fill]; {
+	case hasOwnName:
+		return d.Fill
 	case d.Class == ClassEdgeNotFound, d.Class == ClassCodeUnread:
 		return FaultNotFound
 	case !IsLimitClass(d.Class) || !slices.Contains(t.NamedValues(), d.ValueName()):

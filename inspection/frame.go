@@ -217,6 +217,11 @@ type Frame struct {
 	// DeliberateRepeat is true if the sender knows that it has sent the image before, as in a loop over files. The node
 	// then does not take the camera for frozen, unless the recipe states refuse_repeated: true. It is not stored.
 	DeliberateRepeat bool `json:"-"`
+	// Sample is true for a file from a folder of samples. The node copies it to Capture.Sample.
+	Sample bool `json:"-"`
+	// Backdated is true for a file that is dated earlier than its sender last saw the folder without it. Either the file
+	// was moved there, or the camera's clock is behind. It is not stored.
+	Backdated bool `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

@@ -32,6 +32,7 @@ func (c *evaluation) callPlaces(result ToolResult) {
 	}
 	for _, found := range result.Defects {
 		d := c.defectAt(found.Class, found.Place)
+		d.Fill = found.Fill
 		if found.Review {
 			d.Verdict = Review
 		}

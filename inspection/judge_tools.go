@@ -32,6 +32,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 			c.regions = append(c.regions, part.regionResult())
 			continue
 		case !part.checkInFrame(*g):
+			part.blameImageSize(c.refusals)
 		case output.NotLocated != nil:
 			part.refuseByLocator(CauseNotLocated, output.NotLocated)
 		case !output.Completed:
@@ -235,6 +236,16 @@ func (c *evaluation) checkInFrame(g Region) bool {
 			"it reaches beyond the image: place the part so that the camera sees all of it"))
 	}
 	return false
+}
+
+// blameImageSize replaces the refusal of a region that reaches beyond the image, if one of the frame's refusals says that
+// the image has the wrong size. The region is then drawn rightly, and the image is at fault.
+func (c *evaluation) blameImageSize(ofFrame []refusal) {
+	at := slices.IndexFunc(ofFrame, func(r refusal) bool { return r.problem.Code == CauseImageSize })
+	if at >= 0 && len(c.refusals) > 0 {
+		c.refusals[0] = ofFrame[at]
+		c.refusals[0].problem.Text = "it does not fit an image of this size"
+	}
 }
 
 // evaluateResult adds a tool's barcode, measurements and defects to the evaluation. It ignores result.Scored, which

@@ -219,6 +219,9 @@ type Defect struct {
 	Value *Value `json:"value,omitempty"`
 	// Object is the ObjectResult.Number of the object of Region that has the defect, or 0 if there is no such object.
 	Object int `json:"object,omitempty"`
+	// Fill is FaultFull or FaultEmpty if the defect is a level that was not found, and the shades in Region show on which
+	// side of Region the level lies. Otherwise it is empty.
+	Fill Fault `json:"fill,omitempty"`
 }
 
 // ImageFacts contains measurements of a decoded image:

@@ -213,6 +213,8 @@ func TestRoundTrips(t *testing.T) {
 			r.Frame.Capture = inspection.Capture{}
 			r.Frame.Exposure = 0
 			r.Frame.DeliberateRepeat = false
+			r.Frame.Sample = false
+			r.Frame.Backdated = false
 			r.Frame.CameraSerial = "" // It is stored only so that a known part can confirm the camera.
 			i.Ref = ""
 			i.Node = ""

@@ -70,6 +70,8 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		CameraSerial:   f.CameraSerial,
 
 		DeliberateRepeat: f.DeliberateRepeat,
+		Sample:           f.Sample,
+		Backdated:        f.Backdated,
 		Fields:           f.Fields.Map(),
 	}
 }
@@ -113,6 +115,8 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		CameraSerial:   h.GetCameraSerial(),
 
 		DeliberateRepeat: h.GetDeliberateRepeat(),
+		Sample:           h.GetSample(),
+		Backdated:        h.GetBackdated(),
 	}
 	f.Fields, _ = inspection.NewFields(h.GetFields())
 	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {

@@ -75,6 +75,10 @@ func MapSlice[A, B any](in []A, convert func(A) B) []B {
 
 // FromDefect returns the message for a defect.
 func FromDefect(d inspection.Defect) *assayv1.Defect {
+	var fill *string
+	if d.Fill != "" {
+		fill = new(string(d.Fill))
+	}
 	return &assayv1.Defect{
 		Id:          FromInt(d.ID),
 		Class:       d.Class,
@@ -95,6 +99,7 @@ func FromDefect(d inspection.Defect) *assayv1.Defect {
 		Count:       fromOptional(d.Count, fromWrongCount),
 		Value:       fromOptional(d.Value, FromValue),
 		Polygon:     MapSlice(d.Polygon, FromPoint),
+		Fill:        fill,
 	}
 }
 
@@ -119,6 +124,7 @@ func ToDefect(m *assayv1.Defect) inspection.Defect {
 		Count:       toOptional(m.GetCount(), toWrongCount),
 		Value:       toOptional(m.GetValue(), ToValue),
 		Polygon:     MapSlice(m.GetPolygon(), ToPoint),
+		Fill:        inspection.Fault(m.GetFill()),
 	}
 }
 

@@ -6992,11 +6992,70 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Find part
+  /v1/unfinished-products/{name}:
+    post:
+      tags:
+        - Trials
+      description: Saves a product that is not created yet, with its templates. The recipe need not be complete or valid. Returns 412 if somebody else has saved, created or removed the product since the revision `base`.
+      operationId: saveUnfinishedProduct
+      parameters:
+        - name: name
+          in: path
+          description: The product's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SaveUnfinishedProductRequest'
+          multipart/form-data:
+            schema:
+              type: object
+              properties:
+                request:
+                  $ref: '#/components/schemas/SaveUnfinishedProductRequest'
+                template:
+                  description: New templates of the edited recipe, as files named KEY.png or KEY.jpg.
+                  type: array
+                  items:
+                    type: string
+                    format: binary
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SaveUnfinishedProductResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Save unfinished product
   /v1/templates/{sha256}:
     get:
       tags:
         - Trials
-      description: Returns a template image by its SHA-256. The image may belong to any recipe revision or draft.
+      description: Returns a template image by its SHA-256. The image may belong to any recipe revision, draft or unfinished product.
       operationId: getTemplate
       parameters:
         - name: sha256
@@ -7381,6 +7440,76 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Restore release
+  /v1/unfinished-products:
+    get:
+      tags:
+        - Drafts
+      description: Lists the unfinished products by name. It leaves out those whose name an active recipe has.
+      operationId: listUnfinishedProducts
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListUnfinishedProductsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List unfinished products
+  /v1/unfinished-products/{name}/remove:
+    post:
+      tags:
+        - Drafts
+      description: Forgets an unfinished product, and leaves its collection as it is. The call is safe to repeat.
+      operationId: removeUnfinishedProduct
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveUnfinishedProductRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveUnfinishedProductResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove unfinished product
   /v1/testsets:
     get:
       tags:
@@ -12872,6 +13001,9 @@ components:
           type: integer
           description: The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
           format: int32
+        fill:
+          type: string
+          description: For a level that was not found (class edge_not_found), "full" if its whole region has the shade of the liquid, and "empty" if it has the shade of the air. Absent if the shades cannot tell.
       description: A possible defect, and how the recipe's rules rated it.
       required:
         - id
@@ -13444,6 +13576,10 @@ components:
             type: string
           description: Model versions to use instead of the active versions, each as NAME@VERSION.
       description: A recipe that is not saved.
+      required:
+        - yaml
+        - templates
+        - models
     EffectiveVerdict:
       type: object
       properties:
@@ -15375,6 +15511,9 @@ components:
         assumeNothing:
           type: boolean
           description: Assume no label. If the folders do not say what each image shows, the response is empty.
+        boxesMarkParts:
+          type: boolean
+          description: The boxes of annotations mark parts instead of defects, unless a folder's name says that their image is bad. They then make no image bad, and are returned in part_labels.
     LabelFoldersResponse:
       type: object
       properties:
@@ -15393,10 +15532,16 @@ components:
           items:
             type: string
           description: Warnings, and a sentence on the files that are left out for each reason.
+        partLabels:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/PartLabels'
+          description: With boxes_mark_parts, the boxes of each annotated image, by the image's path.
       required:
         - images
         - reserved
         - notes
+        - partLabels
     LabelledFile:
       type: object
       properties:
@@ -16145,6 +16290,15 @@ components:
             $ref: '#/components/schemas/TestSet'
       required:
         - sets
+    ListUnfinishedProductsResponse:
+      type: object
+      properties:
+        products:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnfinishedProduct'
+      required:
+        - products
     ListUnprovenRecipesResponse:
       type: object
       properties:
@@ -19071,6 +19225,15 @@ components:
           format: int32
       required:
         - removed
+    RemoveUnfinishedProductRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    RemoveUnfinishedProductResponse:
+      type: object
+      properties: {}
     RemoveWebhookRequest:
       type: object
       properties:
@@ -20052,6 +20215,28 @@ components:
         - shareParts
         - marginNotKept
         - shareUndecided
+    SaveUnfinishedProductRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        editorState:
+          type: string
+          description: Up to 256 KiB. See UnfinishedProduct.
+        base:
+          type: integer
+          description: The revision that the caller has seen, or 0 for a product that is just begun. If the node has another revision, the call returns ABORTED. Without this field, any revision is replaced.
+          format: int32
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+    SaveUnfinishedProductResponse:
+      type: object
+      properties:
+        product:
+          $ref: '#/components/schemas/UnfinishedProduct'
+      required:
+        - product
     ScoreSource:
       description: |-
         Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
@@ -21965,6 +22150,9 @@ components:
           allOf:
             - $ref: '#/components/schemas/PartLabels'
           description: The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes.
+        revision:
+          type: string
+          description: Changes whenever the item's label, boxes or classes change. See UpdateTestItemsRequest.revisions.
       required:
         - id
         - kind
@@ -21986,6 +22174,7 @@ components:
         - classes
         - proposedClasses
         - paths
+        - revision
     TestKind:
       description: |-
         Why an image is in a test set.
@@ -22280,7 +22469,7 @@ components:
           type: object
           additionalProperties:
             $ref: '#/components/schemas/FaultName'
-          description: The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
+          description: The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread. The keys "full" and "empty" take its place for a defect with that `fill`.
         namedValues:
           type: array
           items:
@@ -22580,6 +22769,36 @@ components:
         by:
           type: string
           description: The requester's name. Required without a credential.
+    UnfinishedProduct:
+      type: object
+      properties:
+        name:
+          type: string
+        revision:
+          type: integer
+          description: Counts the saves, from 1.
+          format: int32
+        edited:
+          allOf:
+            - $ref: '#/components/schemas/EditedRecipe'
+          description: The recipe as it was saved. The node has all of its templates.
+        editorState:
+          type: string
+          description: What else the editor needs in order to go on. The node does not read it.
+        by:
+          type: string
+          description: Who saved the product last, and when.
+        time:
+          type: string
+          format: date-time
+          nullable: true
+      required:
+        - name
+        - revision
+        - edited
+        - editorState
+        - by
+        - time
     UnitResult:
       type: object
       properties:
@@ -22732,6 +22951,11 @@ components:
         clearPartLabels:
           type: boolean
           description: Removes the boxes of the parts, so that no detector of parts learns the images.
+        revisions:
+          type: object
+          additionalProperties:
+            type: string
+          description: The TestItem.revision that the caller has seen, by the item's id. If the change would replace labels of another revision, nothing changes, and the call returns ABORTED. An item that is not listed here is changed in any case.
     UpdateTestItemsResponse:
       type: object
       properties:
@@ -22749,10 +22973,16 @@ components:
           additionalProperties:
             type: string
           description: Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's id, and its value is the name in left_out.
+        revisions:
+          type: object
+          additionalProperties:
+            type: string
+          description: The TestItem.revision after the change, by the item's id. It is absent for an image that was left out.
       required:
         - updated
         - leftOut
         - notPassed
+        - revisions
     UploadModelForm:
       type: object
       properties:

@@ -446,6 +446,10 @@ type faultsKeys struct {
 	TooHigh faultKeys `yaml:"too_high"`
 	// The tool has found no edge to measure (`edge_not_found`), or no barcode to read (`code_unread`).
 	NotFound faultKeys `yaml:"not_found"`
+	// A gauge has found no level, because its box is full, so the level is too high. Default: the name of `not_found`.
+	Full faultKeys `yaml:"full"`
+	// A gauge has found no level, because its box is empty, so the level is too low. Default: the name of `not_found`.
+	Empty faultKeys `yaml:"empty"`
 }
 
 type faultKeys struct {

@@ -279,8 +279,11 @@ func (d *recipeParser) count(o object, key string) *inspection.Count {
 		Min: ends.integer("min", 0, maxCount, 0, remedy),
 		Max: ends.integer("max", 0, maxCount, inspection.NoMaximum, remedy),
 	}
-	if c.Min > c.Max || c == (inspection.Count{Max: inspection.NoMaximum}) {
-		d.fail(ends.node, ends.path, remedy, "it allows no count, or every count")
+	if c.Min > c.Max {
+		d.fail(ends.node, ends.path, "swap the two, or correct one",
+			"the lower limit %d is above the upper limit %d", c.Min, c.Max)
+	} else if c == (inspection.Count{Max: inspection.NoMaximum}) {
+		d.fail(ends.node, ends.path, remedy, "it allows every count")
 	}
 	return &c
 }

@@ -65,7 +65,7 @@ func TestParseRefusesToolsThatCheckNothing(t *testing.T) {
 		{"budget:", "model: m\nbudget:", "the recipe has tools as well"},
 		{"budget:", "tiling: {size: [640, 640]}\nbudget:", "tiling"},
 		{"expect: 1,", "expect: 1, reject_at: 0.5,", "an expected class is counted, not called"},
-		{"expect: 1,", "expect: {min: 3, max: 2},", "it allows no count"},
+		{"expect: 1,", "expect: {min: 3, max: 2},", "is above the upper limit"},
 		{"expect: 1,", "reject_at: 0.5,", "nothing is counted"},
 		{"present_at: 0.8", "present_at: 0.01", "below report_at"},
 		{`"*": {reject_at: 0.5}`, `"*": {expect: 1}`, "cannot be counted"},

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -178,8 +179,8 @@ type Defect struct {
 	Class, Code string
 	Box         inspection.Box // Box is the defect's position in the image, or zero if the position is unknown.
 	Outcome     Outcome
-	// Failed identifies the measured value that was outside its limits. For a missing edge it has only the region,
-	// and for other kinds of defect it is zero.
+	// Failed identifies the measured value that was outside its limits. For a missing edge it has the region and
+	// the inspection.Defect.Fill, and for other kinds of defect it is zero.
 	Failed inspection.Characteristic
 }
 
@@ -191,7 +192,7 @@ func Defects(r *inspection.Result) (all []Defect) {
 		class, code := d.Named()
 		var failed inspection.Characteristic
 		if (d.Value != nil || d.Class == inspection.ClassEdgeNotFound) && class == d.Class {
-			failed = d.Characteristic()
+			failed = inspection.Characteristic{Region: d.Region, Value: cmp.Or(d.ValueName(), string(d.Fill))}
 		}
 		switch {
 		case d.Called:

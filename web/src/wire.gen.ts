@@ -2594,6 +2594,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/unfinished-products/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Save unfinished product
+         * @description Saves a product that is not created yet, with its templates. The recipe need not be complete or valid. Returns 412 if somebody else has saved, created or removed the product since the revision `base`.
+         */
+        post: operations["saveUnfinishedProduct"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/templates/{sha256}": {
         parameters: {
             query?: never;
@@ -2603,7 +2623,7 @@ export interface paths {
         };
         /**
          * Get template
-         * @description Returns a template image by its SHA-256. The image may belong to any recipe revision or draft.
+         * @description Returns a template image by its SHA-256. The image may belong to any recipe revision, draft or unfinished product.
          */
         get: operations["getTemplate"];
         put?: never;
@@ -2752,6 +2772,46 @@ export interface paths {
          * @description Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
          */
         post: operations["restoreRelease"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/unfinished-products": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List unfinished products
+         * @description Lists the unfinished products by name. It leaves out those whose name an active recipe has.
+         */
+        get: operations["listUnfinishedProducts"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/unfinished-products/{name}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove unfinished product
+         * @description Forgets an unfinished product, and leaves its collection as it is. The call is safe to repeat.
+         */
+        post: operations["removeUnfinishedProduct"];
         delete?: never;
         options?: never;
         head?: never;
@@ -5530,6 +5590,8 @@ export interface components {
              * @description The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
              */
             object: number;
+            /** @description For a level that was not found (class edge_not_found), "full" if its whole region has the shade of the liquid, and "empty" if it has the shade of the air. Absent if the shades cannot tell. */
+            fill?: string;
         };
         DefectChange: {
             before: components["schemas"]["DefectSample"] | null;
@@ -5833,11 +5895,11 @@ export interface components {
         };
         /** @description A recipe that is not saved. */
         EditedRecipe: {
-            yaml?: string;
+            yaml: string;
             /** @description The template images that are already stored, identified by name and SHA-256. Upload new templates as files in the multipart form. */
-            templates?: components["schemas"]["TemplateFile"][];
+            templates: components["schemas"]["TemplateFile"][];
             /** @description Model versions to use instead of the active versions, each as NAME@VERSION. */
-            models?: string[];
+            models: string[];
         };
         /** @description The verdict that currently applies to a frame, after any operator decisions, with its source and reason. */
         EffectiveVerdict: {
@@ -6886,6 +6948,8 @@ export interface components {
             defective?: boolean;
             /** @description Assume no label. If the folders do not say what each image shows, the response is empty. */
             assumeNothing?: boolean;
+            /** @description The boxes of annotations mark parts instead of defects, unless a folder's name says that their image is bad. They then make no image bad, and are returned in part_labels. */
+            boxesMarkParts?: boolean;
         };
         LabelFoldersResponse: {
             /** @description The images for teaching. Each one's path is that of the request. */
@@ -6894,6 +6958,10 @@ export interface components {
             reserved: components["schemas"]["LabelledFile"][];
             /** @description Warnings, and a sentence on the files that are left out for each reason. */
             notes: string[];
+            /** @description With boxes_mark_parts, the boxes of each annotated image, by the image's path. */
+            partLabels: {
+                [key: string]: components["schemas"]["PartLabels"];
+            };
         };
         LabelledFile: {
             name: string;
@@ -7230,6 +7298,9 @@ export interface components {
         };
         ListTestSetsResponse: {
             sets: components["schemas"]["TestSet"][];
+        };
+        ListUnfinishedProductsResponse: {
+            products: components["schemas"]["UnfinishedProduct"][];
         };
         ListUnprovenRecipesResponse: {
             /** @description The recipes, sorted by name. */
@@ -8909,6 +8980,11 @@ export interface components {
             /** Format: int32 */
             removed: number;
         };
+        RemoveUnfinishedProductRequest: {
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        RemoveUnfinishedProductResponse: Record<string, never>;
         RemoveWebhookRequest: {
             name?: string;
             /** @description For the audit log. Required. */
@@ -9461,6 +9537,21 @@ export interface components {
              * @description How many of share_parts were flagged on the line, and count as good although nobody has decided them. It is 0 once 50 good parts are confirmed.
              */
             shareUndecided: number;
+        };
+        SaveUnfinishedProductRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description Up to 256 KiB. See UnfinishedProduct. */
+            editorState?: string;
+            /**
+             * Format: int32
+             * @description The revision that the caller has seen, or 0 for a product that is just begun. If the node has another revision, the call returns ABORTED. Without this field, any revision is replaced.
+             */
+            base?: number;
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+        };
+        SaveUnfinishedProductResponse: {
+            product: components["schemas"]["UnfinishedProduct"];
         };
         /**
          * @description Where a part's score comes from. Only CHOSEN and HELD_OUT scores support an upper limit for an error rate.
@@ -10592,6 +10683,8 @@ export interface components {
             paths: string[];
             /** @description The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes. */
             partLabels?: components["schemas"]["PartLabels"];
+            /** @description Changes whenever the item's label, boxes or classes change. See UpdateTestItemsRequest.revisions. */
+            revision: string;
         };
         /**
          * @description Why an image is in a test set.
@@ -10765,7 +10858,7 @@ export interface components {
             bit: number;
             /** @description True if the tool reads the part's serial from the image. */
             setsSerial: boolean;
-            /** @description The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread. */
+            /** @description The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread. The keys "full" and "empty" take its place for a defect with that `fill`. */
             faults: {
                 [key: string]: components["schemas"]["FaultName"];
             };
@@ -10938,6 +11031,22 @@ export interface components {
             /** @description The requester's name. Required without a credential. */
             by?: string;
         };
+        UnfinishedProduct: {
+            name: string;
+            /**
+             * Format: int32
+             * @description Counts the saves, from 1.
+             */
+            revision: number;
+            /** @description The recipe as it was saved. The node has all of its templates. */
+            edited: components["schemas"]["EditedRecipe"];
+            /** @description What else the editor needs in order to go on. The node does not read it. */
+            editorState: string;
+            /** @description Who saved the product last, and when. */
+            by: string;
+            /** Format: date-time */
+            time: string | null;
+        };
         /** @description One unit of a multi-unit part, such as one board of a panel. */
         UnitResult: {
             unit: string;
@@ -11016,6 +11125,10 @@ export interface components {
             partLabels?: components["schemas"]["PartLabels"];
             /** @description Removes the boxes of the parts, so that no detector of parts learns the images. */
             clearPartLabels?: boolean;
+            /** @description The TestItem.revision that the caller has seen, by the item's id. If the change would replace labels of another revision, nothing changes, and the call returns ABORTED. An item that is not listed here is changed in any case. */
+            revisions?: {
+                [key: string]: string;
+            };
         };
         UpdateTestItemsResponse: {
             /**
@@ -11027,6 +11140,10 @@ export interface components {
             leftOut: string[];
             /** @description Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's id, and its value is the name in left_out. */
             notPassed: {
+                [key: string]: string;
+            };
+            /** @description The TestItem.revision after the change, by the item's id. It is absent for an image that was left out. */
+            revisions: {
                 [key: string]: string;
             };
         };
@@ -11564,6 +11681,7 @@ export type ListSetupFramesResponse = components['schemas']['ListSetupFramesResp
 export type ListStationsResponse = components['schemas']['ListStationsResponse'];
 export type ListStudiesResponse = components['schemas']['ListStudiesResponse'];
 export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
+export type ListUnfinishedProductsResponse = components['schemas']['ListUnfinishedProductsResponse'];
 export type ListUnprovenRecipesResponse = components['schemas']['ListUnprovenRecipesResponse'];
 export type LiveReplay = components['schemas']['LiveReplay'];
 export type Load = components['schemas']['Load'];
@@ -11674,6 +11792,8 @@ export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsReque
 export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
 export type RemoveTestSetRequest = components['schemas']['RemoveTestSetRequest'];
 export type RemoveTestSetResponse = components['schemas']['RemoveTestSetResponse'];
+export type RemoveUnfinishedProductRequest = components['schemas']['RemoveUnfinishedProductRequest'];
+export type RemoveUnfinishedProductResponse = components['schemas']['RemoveUnfinishedProductResponse'];
 export type RemoveWebhookRequest = components['schemas']['RemoveWebhookRequest'];
 export type RemoveWebhookResponse = components['schemas']['RemoveWebhookResponse'];
 export type Repair = components['schemas']['Repair'];
@@ -11718,6 +11838,8 @@ export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
+export type SaveUnfinishedProductRequest = components['schemas']['SaveUnfinishedProductRequest'];
+export type SaveUnfinishedProductResponse = components['schemas']['SaveUnfinishedProductResponse'];
 export type ScoreSource = components['schemas']['ScoreSource'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
@@ -11798,6 +11920,7 @@ export type TryImageResponse = components['schemas']['TryImageResponse'];
 export type UnconfirmedImage = components['schemas']['UnconfirmedImage'];
 export type UnconfirmedRegion = components['schemas']['UnconfirmedRegion'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
+export type UnfinishedProduct = components['schemas']['UnfinishedProduct'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type UnobservedPeriod = components['schemas']['UnobservedPeriod'];
 export type UnobservedSummary = components['schemas']['UnobservedSummary'];
@@ -17315,6 +17438,48 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    saveUnfinishedProduct: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The product's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SaveUnfinishedProductRequest"];
+                "multipart/form-data": {
+                    request?: components["schemas"]["SaveUnfinishedProductRequest"];
+                    /** @description New templates of the edited recipe, as files named KEY.png or KEY.jpg. */
+                    template?: string[];
+                };
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SaveUnfinishedProductResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            412: components["responses"]["Stale"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     getTemplate: {
         parameters: {
             query?: never;
@@ -17625,6 +17790,67 @@ export interface operations {
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
             412: components["responses"]["Stale"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listUnfinishedProducts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListUnfinishedProductsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    removeUnfinishedProduct: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveUnfinishedProductRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveUnfinishedProductResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

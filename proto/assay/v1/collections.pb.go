@@ -2736,8 +2736,11 @@ type LabelFoldersRequest struct {
 	Defective bool `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
 	// Assume no label. If the folders do not say what each image shows, the response is empty.
 	AssumeNothing bool `protobuf:"varint,3,opt,name=assume_nothing,json=assumeNothing,proto3" json:"assume_nothing,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The boxes of annotations mark parts instead of defects, unless a folder's name says that their image is bad. They
+	// then make no image bad, and are returned in part_labels.
+	BoxesMarkParts bool `protobuf:"varint,4,opt,name=boxes_mark_parts,json=boxesMarkParts,proto3" json:"boxes_mark_parts,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LabelFoldersRequest) Reset() {
@@ -2787,6 +2790,13 @@ func (x *LabelFoldersRequest) GetDefective() bool {
 func (x *LabelFoldersRequest) GetAssumeNothing() bool {
 	if x != nil {
 		return x.AssumeNothing
+	}
+	return false
+}
+
+func (x *LabelFoldersRequest) GetBoxesMarkParts() bool {
+	if x != nil {
+		return x.BoxesMarkParts
 	}
 	return false
 }
@@ -2870,7 +2880,9 @@ type LabelFoldersResponse struct {
 	// The images in folders such as val or test, which are reserved for testing.
 	Reserved []*LabelledFile `protobuf:"bytes,2,rep,name=reserved,proto3" json:"reserved,omitempty"`
 	// Warnings, and a sentence on the files that are left out for each reason.
-	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
+	// With boxes_mark_parts, the boxes of each annotated image, by the image's path.
+	PartLabels    map[string]*PartLabels `protobuf:"bytes,4,rep,name=part_labels,json=partLabels,proto3" json:"part_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2922,6 +2934,13 @@ func (x *LabelFoldersResponse) GetReserved() []*LabelledFile {
 func (x *LabelFoldersResponse) GetNotes() []string {
 	if x != nil {
 		return x.Notes
+	}
+	return nil
+}
+
+func (x *LabelFoldersResponse) GetPartLabels() map[string]*PartLabels {
+	if x != nil {
+		return x.PartLabels
 	}
 	return nil
 }
@@ -3185,21 +3204,27 @@ const file_assay_v1_collections_proto_rawDesc = "" +
 	"\x04next\x18\x02 \x01(\x05R\x04next\x12\x18\n" +
 	"\aresults\x18\x03 \x03(\tR\aresults\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\"\x17\n" +
-	"\x15CollectImagesResponse\"\x86\x01\n" +
+	"\x15CollectImagesResponse\"\xb0\x01\n" +
 	"\x13LabelFoldersRequest\x12*\n" +
 	"\x05files\x18\x01 \x03(\v2\x14.assay.v1.FolderFileR\x05files\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12%\n" +
-	"\x0eassume_nothing\x18\x03 \x01(\bR\rassumeNothing\"b\n" +
+	"\x0eassume_nothing\x18\x03 \x01(\bR\rassumeNothing\x12(\n" +
+	"\x10boxes_mark_parts\x18\x04 \x01(\bR\x0eboxesMarkParts\"b\n" +
 	"\n" +
 	"FolderFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +
 	"\x06height\x18\x03 \x01(\rR\x06height\x12\x12\n" +
-	"\x04gzip\x18\x04 \x01(\fR\x04gzip\"\x90\x01\n" +
+	"\x04gzip\x18\x04 \x01(\fR\x04gzip\"\xb6\x02\n" +
 	"\x14LabelFoldersResponse\x12.\n" +
 	"\x06images\x18\x01 \x03(\v2\x16.assay.v1.LabelledFileR\x06images\x122\n" +
 	"\breserved\x18\x02 \x03(\v2\x16.assay.v1.LabelledFileR\breserved\x12\x14\n" +
-	"\x05notes\x18\x03 \x03(\tR\x05notes*r\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\x12O\n" +
+	"\vpart_labels\x18\x04 \x03(\v2..assay.v1.LabelFoldersResponse.PartLabelsEntryR\n" +
+	"partLabels\x1aS\n" +
+	"\x0fPartLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
+	"\x05value\x18\x02 \x01(\v2\x14.assay.v1.PartLabelsR\x05value:\x028\x01*r\n" +
 	"\x06Advice\x12\x16\n" +
 	"\x12ADVICE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16ADVICE_MORE_GOOD_PARTS\x10\x01\x12\x19\n" +
@@ -3237,7 +3262,7 @@ func file_assay_v1_collections_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_collections_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_assay_v1_collections_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_assay_v1_collections_proto_goTypes = []any{
 	(Advice)(0),                        // 0: assay.v1.Advice
 	(TestOutcome)(0),                   // 1: assay.v1.TestOutcome
@@ -3274,55 +3299,57 @@ var file_assay_v1_collections_proto_goTypes = []any{
 	nil,                                // 32: assay.v1.CollectionSummary.ColoursEntry
 	nil,                                // 33: assay.v1.DetectorReport.ClassesEntry
 	nil,                                // 34: assay.v1.DetectorReport.NewCountsEntry
-	(*RecipeRef)(nil),                  // 35: assay.v1.RecipeRef
-	(*ModelRef)(nil),                   // 36: assay.v1.ModelRef
-	(*Problem)(nil),                    // 37: assay.v1.Problem
-	(ScoreSource)(0),                   // 38: assay.v1.ScoreSource
-	(*TestItem)(nil),                   // 39: assay.v1.TestItem
-	(Verdict)(0),                       // 40: assay.v1.Verdict
-	(*Box)(nil),                        // 41: assay.v1.Box
-	(*EditedRecipe)(nil),               // 42: assay.v1.EditedRecipe
-	(*durationpb.Duration)(nil),        // 43: google.protobuf.Duration
-	(*Point)(nil),                      // 44: assay.v1.Point
-	(*ScreenedImage)(nil),              // 45: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),             // 46: assay.v1.TeachingReport
-	(*RuleChange)(nil),                 // 47: assay.v1.RuleChange
-	(*PartBox)(nil),                    // 48: assay.v1.PartBox
-	(*LabelledFile)(nil),               // 49: assay.v1.LabelledFile
-	(*ProposeRecipeRequest)(nil),       // 50: assay.v1.ProposeRecipeRequest
-	(*GetScoresResponse)(nil),          // 51: assay.v1.GetScoresResponse
-	(*TryImageResponse)(nil),           // 52: assay.v1.TryImageResponse
-	(*ProposeRecipeResponse)(nil),      // 53: assay.v1.ProposeRecipeResponse
+	nil,                                // 35: assay.v1.LabelFoldersResponse.PartLabelsEntry
+	(*RecipeRef)(nil),                  // 36: assay.v1.RecipeRef
+	(*ModelRef)(nil),                   // 37: assay.v1.ModelRef
+	(*Problem)(nil),                    // 38: assay.v1.Problem
+	(ScoreSource)(0),                   // 39: assay.v1.ScoreSource
+	(*TestItem)(nil),                   // 40: assay.v1.TestItem
+	(Verdict)(0),                       // 41: assay.v1.Verdict
+	(*Box)(nil),                        // 42: assay.v1.Box
+	(*EditedRecipe)(nil),               // 43: assay.v1.EditedRecipe
+	(*durationpb.Duration)(nil),        // 44: google.protobuf.Duration
+	(*Point)(nil),                      // 45: assay.v1.Point
+	(*ScreenedImage)(nil),              // 46: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),             // 47: assay.v1.TeachingReport
+	(*RuleChange)(nil),                 // 48: assay.v1.RuleChange
+	(*PartBox)(nil),                    // 49: assay.v1.PartBox
+	(*LabelledFile)(nil),               // 50: assay.v1.LabelledFile
+	(*PartLabels)(nil),                 // 51: assay.v1.PartLabels
+	(*ProposeRecipeRequest)(nil),       // 52: assay.v1.ProposeRecipeRequest
+	(*GetScoresResponse)(nil),          // 53: assay.v1.GetScoresResponse
+	(*TryImageResponse)(nil),           // 54: assay.v1.TryImageResponse
+	(*ProposeRecipeResponse)(nil),      // 55: assay.v1.ProposeRecipeResponse
 }
 var file_assay_v1_collections_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.GetCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
 	7,  // 1: assay.v1.GetCollectionResponse.images:type_name -> assay.v1.CollectionImage
-	35, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
-	36, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
+	36, // 2: assay.v1.CollectionSummary.recipe:type_name -> assay.v1.RecipeRef
+	37, // 3: assay.v1.CollectionSummary.model:type_name -> assay.v1.ModelRef
 	6,  // 4: assay.v1.CollectionSummary.counts:type_name -> assay.v1.SourceCounts
 	0,  // 5: assay.v1.CollectionSummary.advice:type_name -> assay.v1.Advice
 	32, // 6: assay.v1.CollectionSummary.colours:type_name -> assay.v1.CollectionSummary.ColoursEntry
-	37, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
+	38, // 7: assay.v1.CollectionSummary.notes:type_name -> assay.v1.Problem
 	5,  // 8: assay.v1.CollectionSummary.mistakes:type_name -> assay.v1.Mistakes
-	38, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
-	39, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
+	39, // 9: assay.v1.SourceCounts.source:type_name -> assay.v1.ScoreSource
+	40, // 10: assay.v1.CollectionImage.item:type_name -> assay.v1.TestItem
 	1,  // 11: assay.v1.CollectionImage.outcome:type_name -> assay.v1.TestOutcome
-	40, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
-	38, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
-	37, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
-	41, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
+	41, // 12: assay.v1.CollectionImage.verdict:type_name -> assay.v1.Verdict
+	39, // 13: assay.v1.CollectionImage.source:type_name -> assay.v1.ScoreSource
+	38, // 14: assay.v1.CollectionImage.cause:type_name -> assay.v1.Problem
+	42, // 15: assay.v1.CollectionImage.marks:type_name -> assay.v1.Box
 	4,  // 16: assay.v1.TestCollectionResponse.summary:type_name -> assay.v1.CollectionSummary
-	42, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
+	43, // 17: assay.v1.TeachCollectionRequest.edited:type_name -> assay.v1.EditedRecipe
 	13, // 18: assay.v1.TeachCollectionRequest.new_product:type_name -> assay.v1.NewProduct
-	43, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
-	41, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
-	41, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
-	44, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
-	36, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
-	45, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
-	46, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
-	47, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
-	37, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
+	44, // 19: assay.v1.TeachCollectionRequest.cycle_time:type_name -> google.protobuf.Duration
+	42, // 20: assay.v1.NewProduct.box:type_name -> assay.v1.Box
+	42, // 21: assay.v1.NewProduct.ignore:type_name -> assay.v1.Box
+	45, // 22: assay.v1.NewProduct.outline:type_name -> assay.v1.Point
+	37, // 23: assay.v1.TeachCollectionResponse.model:type_name -> assay.v1.ModelRef
+	46, // 24: assay.v1.TeachCollectionResponse.images:type_name -> assay.v1.ScreenedImage
+	47, // 25: assay.v1.TeachCollectionResponse.report:type_name -> assay.v1.TeachingReport
+	48, // 26: assay.v1.TeachCollectionResponse.changes:type_name -> assay.v1.RuleChange
+	38, // 27: assay.v1.TeachCollectionResponse.reject_notes:type_name -> assay.v1.Problem
 	20, // 28: assay.v1.TeachCollectionResponse.classes:type_name -> assay.v1.ClassReport
 	18, // 29: assay.v1.TeachCollectionResponse.detector:type_name -> assay.v1.DetectorReport
 	16, // 30: assay.v1.TeachCollectionResponse.comparison:type_name -> assay.v1.TeachingComparison
@@ -3334,41 +3361,43 @@ var file_assay_v1_collections_proto_depIdxs = []int32{
 	19, // 36: assay.v1.DetectorReport.held_out:type_name -> assay.v1.HeldOutImage
 	23, // 37: assay.v1.DetectorReport.confused:type_name -> assay.v1.ClassPair
 	34, // 38: assay.v1.DetectorReport.new_counts:type_name -> assay.v1.DetectorReport.NewCountsEntry
-	48, // 39: assay.v1.HeldOutImage.missed:type_name -> assay.v1.PartBox
-	48, // 40: assay.v1.HeldOutImage.extra:type_name -> assay.v1.PartBox
-	48, // 41: assay.v1.HeldOutImage.wrong_class:type_name -> assay.v1.PartBox
+	49, // 39: assay.v1.HeldOutImage.missed:type_name -> assay.v1.PartBox
+	49, // 40: assay.v1.HeldOutImage.extra:type_name -> assay.v1.PartBox
+	49, // 41: assay.v1.HeldOutImage.wrong_class:type_name -> assay.v1.PartBox
 	22, // 42: assay.v1.ClassReport.examples:type_name -> assay.v1.ClassExample
 	23, // 43: assay.v1.ClassReport.confused:type_name -> assay.v1.ClassPair
 	23, // 44: assay.v1.ClassReport.background_differs:type_name -> assay.v1.ClassPair
 	21, // 45: assay.v1.ClassReport.unseen:type_name -> assay.v1.ClassRegions
-	41, // 46: assay.v1.ClassExample.object:type_name -> assay.v1.Box
+	42, // 46: assay.v1.ClassExample.object:type_name -> assay.v1.Box
 	26, // 47: assay.v1.WidenLimitsResponse.limits:type_name -> assay.v1.WiderLimit
 	30, // 48: assay.v1.LabelFoldersRequest.files:type_name -> assay.v1.FolderFile
-	49, // 49: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
-	49, // 50: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
-	2,  // 51: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
-	8,  // 52: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
-	10, // 53: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
-	11, // 54: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
-	50, // 55: assay.v1.CollectionService.ProposeRecipe:input_type -> assay.v1.ProposeRecipeRequest
-	12, // 56: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
-	29, // 57: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
-	24, // 58: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
-	27, // 59: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
-	3,  // 60: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
-	9,  // 61: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
-	51, // 62: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
-	52, // 63: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
-	53, // 64: assay.v1.CollectionService.ProposeRecipe:output_type -> assay.v1.ProposeRecipeResponse
-	14, // 65: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
-	31, // 66: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
-	25, // 67: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
-	28, // 68: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
-	60, // [60:69] is the sub-list for method output_type
-	51, // [51:60] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	50, // 49: assay.v1.LabelFoldersResponse.images:type_name -> assay.v1.LabelledFile
+	50, // 50: assay.v1.LabelFoldersResponse.reserved:type_name -> assay.v1.LabelledFile
+	35, // 51: assay.v1.LabelFoldersResponse.part_labels:type_name -> assay.v1.LabelFoldersResponse.PartLabelsEntry
+	51, // 52: assay.v1.LabelFoldersResponse.PartLabelsEntry.value:type_name -> assay.v1.PartLabels
+	2,  // 53: assay.v1.CollectionService.GetCollection:input_type -> assay.v1.GetCollectionRequest
+	8,  // 54: assay.v1.CollectionService.TestCollection:input_type -> assay.v1.TestCollectionRequest
+	10, // 55: assay.v1.CollectionService.GetCollectionScores:input_type -> assay.v1.GetCollectionScoresRequest
+	11, // 56: assay.v1.CollectionService.TryCollectionImage:input_type -> assay.v1.TryCollectionImageRequest
+	52, // 57: assay.v1.CollectionService.ProposeRecipe:input_type -> assay.v1.ProposeRecipeRequest
+	12, // 58: assay.v1.CollectionService.TeachCollection:input_type -> assay.v1.TeachCollectionRequest
+	29, // 59: assay.v1.CollectionService.LabelFolders:input_type -> assay.v1.LabelFoldersRequest
+	24, // 60: assay.v1.CollectionService.WidenLimits:input_type -> assay.v1.WidenLimitsRequest
+	27, // 61: assay.v1.CollectionService.CollectImages:input_type -> assay.v1.CollectImagesRequest
+	3,  // 62: assay.v1.CollectionService.GetCollection:output_type -> assay.v1.GetCollectionResponse
+	9,  // 63: assay.v1.CollectionService.TestCollection:output_type -> assay.v1.TestCollectionResponse
+	53, // 64: assay.v1.CollectionService.GetCollectionScores:output_type -> assay.v1.GetScoresResponse
+	54, // 65: assay.v1.CollectionService.TryCollectionImage:output_type -> assay.v1.TryImageResponse
+	55, // 66: assay.v1.CollectionService.ProposeRecipe:output_type -> assay.v1.ProposeRecipeResponse
+	14, // 67: assay.v1.CollectionService.TeachCollection:output_type -> assay.v1.TeachCollectionResponse
+	31, // 68: assay.v1.CollectionService.LabelFolders:output_type -> assay.v1.LabelFoldersResponse
+	25, // 69: assay.v1.CollectionService.WidenLimits:output_type -> assay.v1.WidenLimitsResponse
+	28, // 70: assay.v1.CollectionService.CollectImages:output_type -> assay.v1.CollectImagesResponse
+	62, // [62:71] is the sub-list for method output_type
+	53, // [53:62] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_collections_proto_init() }
@@ -3394,7 +3423,7 @@ func file_assay_v1_collections_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_collections_proto_rawDesc), len(file_assay_v1_collections_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -356,7 +356,8 @@ type Tool struct {
 	// True if the tool reads the part's serial from the image.
 	SetsSerial bool `protobuf:"varint,6,opt,name=sets_serial,json=setsSerial,proto3" json:"sets_serial,omitempty"`
 	// The plant's names for the tool's faults. The keys "too_low" and "too_high" name the classes below_limit and
-	// above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread.
+	// above_limit of `named_values`. The key "not_found" names the classes edge_not_found and code_unread. The keys
+	// "full" and "empty" take its place for a defect with that `fill`.
 	Faults map[string]*FaultName `protobuf:"bytes,30,rep,name=faults,proto3" json:"faults,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The values to which the names for "too_low" and "too_high" apply.
 	NamedValues []string `protobuf:"bytes,31,rep,name=named_values,json=namedValues,proto3" json:"named_values,omitempty"`

@@ -374,7 +374,9 @@ type TestItem struct {
 	// left its folder.
 	Paths []string `protobuf:"bytes,60,rep,name=paths,proto3" json:"paths,omitempty"`
 	// The box of every part in the image, for a detector. The field is absent until a person has confirmed the boxes.
-	PartLabels    *PartLabels `protobuf:"bytes,46,opt,name=part_labels,json=partLabels,proto3,oneof" json:"part_labels,omitempty"`
+	PartLabels *PartLabels `protobuf:"bytes,46,opt,name=part_labels,json=partLabels,proto3,oneof" json:"part_labels,omitempty"`
+	// Changes whenever the item's label, boxes or classes change. See UpdateTestItemsRequest.revisions.
+	Revision      string `protobuf:"bytes,70,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -554,6 +556,13 @@ func (x *TestItem) GetPartLabels() *PartLabels {
 		return x.PartLabels
 	}
 	return nil
+}
+
+func (x *TestItem) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
 }
 
 // Says where all the parts of an image are, so a detector learns the rest of the image as background. These labels make
@@ -1777,8 +1786,11 @@ type UpdateTestItemsRequest struct {
 	PartLabels *PartLabels `protobuf:"bytes,46,opt,name=part_labels,json=partLabels,proto3,oneof" json:"part_labels,omitempty"`
 	// Removes the boxes of the parts, so that no detector of parts learns the images.
 	ClearPartLabels bool `protobuf:"varint,47,opt,name=clear_part_labels,json=clearPartLabels,proto3" json:"clear_part_labels,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The TestItem.revision that the caller has seen, by the item's id. If the change would replace labels of another
+	// revision, nothing changes, and the call returns ABORTED. An item that is not listed here is changed in any case.
+	Revisions     map[string]string `protobuf:"bytes,70,rep,name=revisions,proto3" json:"revisions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateTestItemsRequest) Reset() {
@@ -1909,6 +1921,13 @@ func (x *UpdateTestItemsRequest) GetClearPartLabels() bool {
 	return false
 }
 
+func (x *UpdateTestItemsRequest) GetRevisions() map[string]string {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
 type UpdateTestItemsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of images that have changed.
@@ -1918,7 +1937,9 @@ type UpdateTestItemsResponse struct {
 	LeftOut []string `protobuf:"bytes,2,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	// Those of the left-out images that can be confirmed singly, because their parts did not pass. Each key is an item's
 	// id, and its value is the name in left_out.
-	NotPassed     map[string]string `protobuf:"bytes,3,rep,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	NotPassed map[string]string `protobuf:"bytes,3,rep,name=not_passed,json=notPassed,proto3" json:"not_passed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The TestItem.revision after the change, by the item's id. It is absent for an image that was left out.
+	Revisions     map[string]string `protobuf:"bytes,4,rep,name=revisions,proto3" json:"revisions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1974,6 +1995,13 @@ func (x *UpdateTestItemsResponse) GetNotPassed() map[string]string {
 	return nil
 }
 
+func (x *UpdateTestItemsResponse) GetRevisions() map[string]string {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
 var File_assay_v1_testsets_proto protoreflect.FileDescriptor
 
 const file_assay_v1_testsets_proto_rawDesc = "" +
@@ -1996,7 +2024,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12.\n" +
 	"\adropped\x18\a \x01(\v2\x14.assay.v1.TestCountsR\adropped\x12\x16\n" +
 	"\x06digest\x18\b \x01(\tR\x06digest\x12#\n" +
-	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xbd\x05\n" +
+	"\rdefect_digest\x18\t \x01(\tR\fdefectDigest\"\xd9\x05\n" +
 	"\bTestItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.assay.v1.TestKindR\x04kind\x12\x16\n" +
@@ -2020,7 +2048,8 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x10proposed_classes\x18- \x03(\v2\x14.assay.v1.ClassLabelR\x0fproposedClasses\x12\x14\n" +
 	"\x05paths\x18< \x03(\tR\x05paths\x12:\n" +
 	"\vpart_labels\x18. \x01(\v2\x14.assay.v1.PartLabelsH\x00R\n" +
-	"partLabels\x88\x01\x01B\x0e\n" +
+	"partLabels\x88\x01\x01\x12\x1a\n" +
+	"\brevision\x18F \x01(\tR\brevisionB\x0e\n" +
 	"\f_part_labels\"5\n" +
 	"\n" +
 	"PartLabels\x12'\n" +
@@ -2102,7 +2131,7 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
 	"\x15RemoveTestSetResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xe1\x04\n" +
+	"\aremoved\x18\x01 \x01(\x05R\aremoved\"\xee\x05\n" +
 	"\x16UpdateTestItemsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12%\n" +
@@ -2118,17 +2147,25 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x0eobject_classes\x18* \x03(\v2\x15.assay.v1.ObjectClassR\robjectClasses\x12:\n" +
 	"\vpart_labels\x18. \x01(\v2\x14.assay.v1.PartLabelsH\x00R\n" +
 	"partLabels\x88\x01\x01\x12*\n" +
-	"\x11clear_part_labels\x18/ \x01(\bR\x0fclearPartLabels\x1a:\n" +
+	"\x11clear_part_labels\x18/ \x01(\bR\x0fclearPartLabels\x12M\n" +
+	"\trevisions\x18F \x03(\v2/.assay.v1.UpdateTestItemsRequest.RevisionsEntryR\trevisions\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x0e\n" +
-	"\f_part_labels\"\xdd\x01\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\x1a<\n" +
+	"\x0eRevisionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
+	"\f_part_labels\"\xeb\x02\n" +
 	"\x17UpdateTestItemsResponse\x12\x18\n" +
 	"\aupdated\x18\x01 \x01(\x05R\aupdated\x12\x19\n" +
 	"\bleft_out\x18\x02 \x03(\tR\aleftOut\x12O\n" +
 	"\n" +
-	"not_passed\x18\x03 \x03(\v20.assay.v1.UpdateTestItemsResponse.NotPassedEntryR\tnotPassed\x1a<\n" +
+	"not_passed\x18\x03 \x03(\v20.assay.v1.UpdateTestItemsResponse.NotPassedEntryR\tnotPassed\x12N\n" +
+	"\trevisions\x18\x04 \x03(\v20.assay.v1.UpdateTestItemsResponse.RevisionsEntryR\trevisions\x1a<\n" +
 	"\x0eNotPassedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
+	"\x0eRevisionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x98\x01\n" +
 	"\bTestKind\x12\x19\n" +
@@ -2165,7 +2202,7 @@ func file_assay_v1_testsets_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_testsets_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_assay_v1_testsets_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_testsets_proto_goTypes = []any{
 	(TestKind)(0),                   // 0: assay.v1.TestKind
 	(ImageUse)(0),                   // 1: assay.v1.ImageUse
@@ -2193,67 +2230,71 @@ var file_assay_v1_testsets_proto_goTypes = []any{
 	(*UpdateTestItemsRequest)(nil),  // 23: assay.v1.UpdateTestItemsRequest
 	(*UpdateTestItemsResponse)(nil), // 24: assay.v1.UpdateTestItemsResponse
 	nil,                             // 25: assay.v1.UpdateTestItemsRequest.ClassesEntry
-	nil,                             // 26: assay.v1.UpdateTestItemsResponse.NotPassedEntry
-	(*FrameKey)(nil),                // 27: assay.v1.FrameKey
-	(*ImageInfo)(nil),               // 28: assay.v1.ImageInfo
-	(*Box)(nil),                     // 29: assay.v1.Box
-	(*timestamppb.Timestamp)(nil),   // 30: google.protobuf.Timestamp
-	(*ResultFilter)(nil),            // 31: assay.v1.ResultFilter
-	(*LabelledFile)(nil),            // 32: assay.v1.LabelledFile
-	(Truth)(0),                      // 33: assay.v1.Truth
+	nil,                             // 26: assay.v1.UpdateTestItemsRequest.RevisionsEntry
+	nil,                             // 27: assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	nil,                             // 28: assay.v1.UpdateTestItemsResponse.RevisionsEntry
+	(*FrameKey)(nil),                // 29: assay.v1.FrameKey
+	(*ImageInfo)(nil),               // 30: assay.v1.ImageInfo
+	(*Box)(nil),                     // 31: assay.v1.Box
+	(*timestamppb.Timestamp)(nil),   // 32: google.protobuf.Timestamp
+	(*ResultFilter)(nil),            // 33: assay.v1.ResultFilter
+	(*LabelledFile)(nil),            // 34: assay.v1.LabelledFile
+	(Truth)(0),                      // 35: assay.v1.Truth
 }
 var file_assay_v1_testsets_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.TestSet.counts:type_name -> assay.v1.TestCounts
 	2,  // 1: assay.v1.TestSet.dropped:type_name -> assay.v1.TestCounts
 	0,  // 2: assay.v1.TestItem.kind:type_name -> assay.v1.TestKind
-	27, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
-	28, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
-	29, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
-	30, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
+	29, // 3: assay.v1.TestItem.key:type_name -> assay.v1.FrameKey
+	30, // 4: assay.v1.TestItem.image:type_name -> assay.v1.ImageInfo
+	31, // 5: assay.v1.TestItem.boxes:type_name -> assay.v1.Box
+	32, // 6: assay.v1.TestItem.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.TestItem.use:type_name -> assay.v1.ImageUse
 	7,  // 8: assay.v1.TestItem.classes:type_name -> assay.v1.ClassLabel
 	7,  // 9: assay.v1.TestItem.proposed_classes:type_name -> assay.v1.ClassLabel
 	5,  // 10: assay.v1.TestItem.part_labels:type_name -> assay.v1.PartLabels
 	6,  // 11: assay.v1.PartLabels.boxes:type_name -> assay.v1.PartBox
-	29, // 12: assay.v1.PartBox.box:type_name -> assay.v1.Box
-	29, // 13: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
-	29, // 14: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
+	31, // 12: assay.v1.PartBox.box:type_name -> assay.v1.Box
+	31, // 13: assay.v1.ClassLabel.crop:type_name -> assay.v1.Box
+	31, // 14: assay.v1.ObjectClass.box:type_name -> assay.v1.Box
 	3,  // 15: assay.v1.ListTestSetsResponse.sets:type_name -> assay.v1.TestSet
 	3,  // 16: assay.v1.GetTestSetResponse.set:type_name -> assay.v1.TestSet
 	4,  // 17: assay.v1.GetTestSetResponse.items:type_name -> assay.v1.TestItem
 	3,  // 18: assay.v1.TestSetAddition.set:type_name -> assay.v1.TestSet
-	31, // 19: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	33, // 19: assay.v1.AddTestResultsRequest.filter:type_name -> assay.v1.ResultFilter
 	13, // 20: assay.v1.AddTestResultsResponse.addition:type_name -> assay.v1.TestSetAddition
 	17, // 21: assay.v1.AddTestFilesRequest.header:type_name -> assay.v1.TestFilesHeader
-	32, // 22: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
+	34, // 22: assay.v1.AddTestFilesRequest.file:type_name -> assay.v1.LabelledFile
 	1,  // 23: assay.v1.TestFilesHeader.use:type_name -> assay.v1.ImageUse
 	13, // 24: assay.v1.AddTestFilesResponse.addition:type_name -> assay.v1.TestSetAddition
-	33, // 25: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
+	35, // 25: assay.v1.UpdateTestItemsRequest.truth:type_name -> assay.v1.Truth
 	1,  // 26: assay.v1.UpdateTestItemsRequest.use:type_name -> assay.v1.ImageUse
-	29, // 27: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
+	31, // 27: assay.v1.UpdateTestItemsRequest.boxes:type_name -> assay.v1.Box
 	25, // 28: assay.v1.UpdateTestItemsRequest.classes:type_name -> assay.v1.UpdateTestItemsRequest.ClassesEntry
 	8,  // 29: assay.v1.UpdateTestItemsRequest.object_classes:type_name -> assay.v1.ObjectClass
 	5,  // 30: assay.v1.UpdateTestItemsRequest.part_labels:type_name -> assay.v1.PartLabels
-	26, // 31: assay.v1.UpdateTestItemsResponse.not_passed:type_name -> assay.v1.UpdateTestItemsResponse.NotPassedEntry
-	9,  // 32: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
-	11, // 33: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
-	14, // 34: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
-	16, // 35: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
-	19, // 36: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	21, // 37: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
-	23, // 38: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
-	10, // 39: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
-	12, // 40: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
-	15, // 41: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
-	18, // 42: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
-	20, // 43: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	22, // 44: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
-	24, // 45: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
-	39, // [39:46] is the sub-list for method output_type
-	32, // [32:39] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	26, // 31: assay.v1.UpdateTestItemsRequest.revisions:type_name -> assay.v1.UpdateTestItemsRequest.RevisionsEntry
+	27, // 32: assay.v1.UpdateTestItemsResponse.not_passed:type_name -> assay.v1.UpdateTestItemsResponse.NotPassedEntry
+	28, // 33: assay.v1.UpdateTestItemsResponse.revisions:type_name -> assay.v1.UpdateTestItemsResponse.RevisionsEntry
+	9,  // 34: assay.v1.TestSetService.ListTestSets:input_type -> assay.v1.ListTestSetsRequest
+	11, // 35: assay.v1.TestSetService.GetTestSet:input_type -> assay.v1.GetTestSetRequest
+	14, // 36: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
+	16, // 37: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
+	19, // 38: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
+	21, // 39: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
+	23, // 40: assay.v1.TestSetService.UpdateTestItems:input_type -> assay.v1.UpdateTestItemsRequest
+	10, // 41: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
+	12, // 42: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
+	15, // 43: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
+	18, // 44: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
+	20, // 45: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
+	22, // 46: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
+	24, // 47: assay.v1.TestSetService.UpdateTestItems:output_type -> assay.v1.UpdateTestItemsResponse
+	41, // [41:48] is the sub-list for method output_type
+	34, // [34:41] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_testsets_proto_init() }
@@ -2279,7 +2320,7 @@ func file_assay_v1_testsets_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_testsets_proto_rawDesc), len(file_assay_v1_testsets_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

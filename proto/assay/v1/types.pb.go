@@ -503,7 +503,10 @@ type Defect struct {
 	// The region's row and column, if the region is part of a grid.
 	Cell *Cell `protobuf:"bytes,18,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
 	// The number of the object that has the defect, among the `objects` of its region. 0 if it is on no such object.
-	Object        int32 `protobuf:"varint,19,opt,name=object,proto3" json:"object,omitempty"`
+	Object int32 `protobuf:"varint,19,opt,name=object,proto3" json:"object,omitempty"`
+	// For a level that was not found (class edge_not_found), "full" if its whole region has the shade of the liquid, and
+	// "empty" if it has the shade of the air. Absent if the shades cannot tell.
+	Fill          *string `protobuf:"bytes,40,opt,name=fill,proto3,oneof" json:"fill,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -669,6 +672,13 @@ func (x *Defect) GetObject() int32 {
 		return x.Object
 	}
 	return 0
+}
+
+func (x *Defect) GetFill() string {
+	if x != nil && x.Fill != nil {
+		return *x.Fill
+	}
+	return ""
 }
 
 // The position of a region within a grid of repeated regions. The position also appears in the region's name, as in
@@ -2914,7 +2924,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x02x1\x18\x01 \x01(\x01R\x02x1\x12\x0e\n" +
 	"\x02y1\x18\x02 \x01(\x01R\x02y1\x12\x0e\n" +
 	"\x02x2\x18\x03 \x01(\x01R\x02x2\x12\x0e\n" +
-	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xf1\x04\n" +
+	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\x93\x05\n" +
 	"\x06Defect\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
@@ -2935,9 +2945,11 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\apolygon\x18\x10 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12.\n" +
 	"\x05value\x18\x11 \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01\x12'\n" +
 	"\x04cell\x18\x12 \x01(\v2\x0e.assay.v1.CellH\x01R\x04cell\x88\x01\x01\x12\x16\n" +
-	"\x06object\x18\x13 \x01(\x05R\x06objectB\b\n" +
+	"\x06object\x18\x13 \x01(\x05R\x06object\x12\x17\n" +
+	"\x04fill\x18( \x01(\tH\x02R\x04fill\x88\x01\x01B\b\n" +
 	"\x06_valueB\a\n" +
-	"\x05_cell\"0\n" +
+	"\x05_cellB\a\n" +
+	"\x05_fill\"0\n" +
 	"\x04Cell\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\x05R\x03row\x12\x16\n" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\"0\n" +

@@ -94,7 +94,7 @@ class Box(_message.Message):
     def __init__(self, x1: _Optional[float] = ..., y1: _Optional[float] = ..., x2: _Optional[float] = ..., y2: _Optional[float] = ...) -> None: ...
 
 class Defect(_message.Message):
-    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon", "value", "cell", "object")
+    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon", "value", "cell", "object", "fill")
     ID_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
     CODE_FIELD_NUMBER: _ClassVar[int]
@@ -114,6 +114,7 @@ class Defect(_message.Message):
     VALUE_FIELD_NUMBER: _ClassVar[int]
     CELL_FIELD_NUMBER: _ClassVar[int]
     OBJECT_FIELD_NUMBER: _ClassVar[int]
+    FILL_FIELD_NUMBER: _ClassVar[int]
     id: int
     code: str
     severity: int
@@ -132,7 +133,8 @@ class Defect(_message.Message):
     value: ToolValue
     cell: Cell
     object: int
-    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., value: _Optional[_Union[ToolValue, _Mapping]] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., object: _Optional[int] = ..., **kwargs) -> None: ...
+    fill: str
+    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., value: _Optional[_Union[ToolValue, _Mapping]] = ..., cell: _Optional[_Union[Cell, _Mapping]] = ..., object: _Optional[int] = ..., fill: _Optional[str] = ..., **kwargs) -> None: ...
 
 class Cell(_message.Message):
     __slots__ = ("row", "column")

@@ -193,7 +193,7 @@ tags:
   - name: Trials
     description: For editing a recipe. Nothing here changes what judges on the line.
   - name: Drafts
-    services: [DraftService]
+    services: [DraftService, UnfinishedProductService]
     description: Changes of recipes and model versions that are active nowhere yet.
   - name: TestSets
     services: [TestSetService]
@@ -529,6 +529,18 @@ operations:
                 items: { type: string, format: binary }
     responses:
       "409": { description: "The name is in use, or the model cannot be taught.", content: *error }
+  saveUnfinishedProduct:
+    requestBody:
+      content:
+        multipart/form-data:
+          schema:
+            type: object
+            properties:
+              request: { $ref: "#/components/schemas/SaveUnfinishedProductRequest" }
+              template:
+                description: New templates of the edited recipe, as files named KEY.png or KEY.jpg.
+                type: array
+                items: { type: string, format: binary }
   getTemplate:
     responses:
       "200": { content: *original }
@@ -594,6 +606,8 @@ operations:
 # In a response, a field that holds a message or a time may be null, unless it is listed here.
 neverNull:
   TeachingReport: [budget]
+  SaveUnfinishedProductResponse: [product]
+  UnfinishedProduct: [edited]
   TryImageResponse: [judgement, budget]
   CheckInterlockResponse: [checkedAt]
   ClaimResponse: [claim, result]
