@@ -1,13 +1,12 @@
 // The charts of System > Nodes, with three real nodes and with the mocked answers of sixteen.
-import { cpSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import type { ListNodesResponse, NodeActivity } from '../src/wire.gen.ts'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { testWithCluster } from './support/cluster.ts'
 import { expect, test } from './support/fixtures.ts'
 import { mockJson } from './support/mocks.ts'
-import { AssayNode } from './support/node.ts'
-import { startPostgres } from './support/postgres.ts'
 
 test.use({
   viewport: { width: 1440, height: 1080 },
@@ -43,34 +42,9 @@ async function heightsOf(page: Page, node: string): Promise<number[]> {
   return [...path!.matchAll(/ (\d+)h/g)].map(([, y]) => 100 - Number(y))
 }
 
-const withCluster = test.extend<{ cluster: AssayNode[] }>({
-  // oxlint-disable-next-line no-empty-pattern -- Playwright reads the dependencies from the pattern.
-  cluster: async ({}, provide, testInfo) => {
-    const server = await startPostgres()
-    const nodes: AssayNode[] = []
-    try {
-      for (const name of ['pc1', 'pc2', 'pc3']) {
-        const node = new AssayNode({
-          'node.name': name,
-          'record.url': server.url,
-          'listen.cluster': '127.0.0.1:0',
-          'cluster.local_ca_file': nodes[0]?.path('ca.pem') ?? 'ca.pem',
-          'inference.threads': '1',
-        })
-        nodes.push(node)
-      }
-      await renderBoards(nodes[0], 2)
-      writeFileSync(nodes[0].path('recipes/lamp.yaml'), lampRecipe)
-      for (const node of nodes.slice(1)) cpSync(nodes[0].dir, node.dir, { recursive: true })
-      for (const node of nodes) await node.start()
-      for (const node of nodes) await node.waitUntilReady()
-      await provide(nodes)
-    } finally {
-      await testInfo.attach('node logs', { body: nodes.map((node) => node.log).join('\n') })
-      await Promise.all(nodes.map((node) => node.dispose()))
-      await server.stop()
-    }
-  },
+const withCluster = testWithCluster(['pc1', 'pc2', 'pc3'], async (node) => {
+  await renderBoards(node, 2)
+  writeFileSync(node.path('recipes/lamp.yaml'), lampRecipe)
 })
 
 withCluster(

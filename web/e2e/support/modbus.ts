@@ -46,17 +46,24 @@ export class ModbusPlc {
   }
 
   /** Announces a part, and sends its image. Returns the verdict, and the first value if that is valid. */
-  async inspect(recipe: string, file: string) {
+  inspect(recipe: string, file: string) {
+    return this.request(parse(file).name, async () => {
+      utimesSync(file, new Date(), new Date()) // The file's time counts as the time of capture.
+      await this.node.stream([file], { ...station, recipe })
+    })
+  }
+
+  /** Like inspect, for a camera that the test triggers itself. */
+  async request(name: string, trigger: () => Promise<void>) {
     const n = ++this.requests
     const read = (address: number, count = 1) => this.call(4, address, count)
     const register = async (address: number) => (await read(address)).readUInt16BE()
     const serial = Buffer.alloc(64)
-    serial.write(parse(file).name)
+    serial.write(name)
     for (let i = 0; i < 32; i++) await this.call(6, i, serial.readUInt16BE(2 * i))
     await this.call(6, 32, n)
     await expect.poll(() => register(3)).toBe(n)
-    utimesSync(file, new Date(), new Date()) // The file's time counts as the time of capture.
-    await this.node.stream([file], { ...station, recipe })
+    await trigger()
     const slot = 16 + 4 * (n % 8)
     await expect.poll(() => register(slot)).toBe(n)
     const values = await read(344 + 18 * (n % 8), 4)
