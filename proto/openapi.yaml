@@ -16880,7 +16880,7 @@ components:
           description: The operator had not seen the model's verdict.
         revision:
           type: string
-          description: The revision of the result that the operator saw. For RecordPartDispositions, give the part's revision instead. The call returns ABORTED if the revision is out of date. The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns ABORTED.
+          description: The revision of the result that the operator saw. For RecordPartDispositions, give the part's revision instead. The call returns ABORTED if the revision is out of date, unless all of its dispositions stop the part. REAL, ESCAPE, JUDGED_BAD and INCONCLUSIVE are then treated as if they had no revision. The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns ABORTED.
           pattern: ^-?[0-9]+$
           example: "17"
         classNumber:

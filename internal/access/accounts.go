@@ -71,7 +71,7 @@ type userTable struct {
 
 	byName, byAddress *throttle
 
-	// shared stores sessions in the cluster's database. If it is nil, sessions are kept only in memory.
+	// shared stores sessions in the database.
 	shared SessionStore
 	// lookingUp allows one database lookup at a time, because unauthenticated callers can trigger lookups.
 	lookingUp chan struct{}

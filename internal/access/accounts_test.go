@@ -156,7 +156,7 @@ func (a *memoryStore) SaveSharedRecords(
 // the account.
 func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &memoryStore{}, nil, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, newMemorySessions(), discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -262,7 +262,7 @@ func TestStaleNodeCannotOverwriteKey(t *testing.T) {
 	anna := access.Principal{Name: "anna", Role: access.Viewer}
 	var registries [2]*access.Registry
 	for i := range registries {
-		reg, err := access.Open(t.Context(), shared, nil, slog.New(slog.DiscardHandler))
+		reg, err := access.Open(t.Context(), shared, newMemorySessions(), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,7 @@ package access
 
 import "time"
 
-// LoginSession is a user's session as stored in the cluster's database.
+// LoginSession is a user's session as stored in the database.
 type LoginSession struct {
 	Digest  string // SHA-256 of the token, hexadecimal
 	Account string // the account's name

@@ -39,8 +39,7 @@ type keyEntry struct {
 	cancel context.CancelCauseFunc
 }
 
-// Open loads the keys and accounts. If sessions is nil, a login is valid only on this node and only until the node
-// stops. The caller must call Close.
+// Open loads the keys and accounts. The caller must call Close.
 func Open(ctx context.Context, store Store, sessions SessionStore, log *slog.Logger) (*Registry, error) {
 	reg := &Registry{
 		log:      log,
@@ -63,7 +62,7 @@ func Open(ctx context.Context, store Store, sessions SessionStore, log *slog.Log
 	return reg, nil
 }
 
-// Close stops the expiry timers and ends all sessions at this node.
+// Close stops the expiry timers and cancels the calls of all sessions. The stored sessions stay valid.
 func (reg *Registry) Close() error {
 	reg.mu.Lock()
 	defer reg.mu.Unlock()

@@ -27,7 +27,7 @@ func openRegistry(t *testing.T, dir string) (reg *access.Registry, done func()) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if reg, err = access.Open(t.Context(), s, nil, slog.New(slog.DiscardHandler)); err != nil {
+	if reg, err = access.Open(t.Context(), s, newMemorySessions(), slog.New(slog.DiscardHandler)); err != nil {
 		t.Fatal(err)
 	}
 	done = sync.OnceFunc(func() {
@@ -110,7 +110,7 @@ func TestUnknownKeysAreRefused(t *testing.T) {
 
 func TestKeyExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &memoryStore{}, nil, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, newMemorySessions(), discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,8 @@ const (
 	tokenBytes          = 32
 )
 
-// SessionStore shares sessions among the nodes of a cluster. store.Store implements it, and documents the methods.
+// SessionStore keeps sessions over a restart, and shares them among the nodes of a cluster. store.Store implements it,
+// and documents the methods.
 type SessionStore interface {
 	AddSession(ctx context.Context, session LoginSession) error
 	Sessions(ctx context.Context, digests ...string) ([]LoginSession, error)
@@ -39,6 +40,8 @@ type session struct {
 	idle      *time.Timer
 	used      time.Time // time of the last call on this node
 	reported  time.Time // reported is the last time of use that this node has written to the SessionStore.
+	// unstored is true if a full disk has refused the session. An admin must be able to log in and free some space.
+	unstored bool
 }
 
 var errNoSession = fmt.Errorf("%w: you are not logged in any more: log in again", inspection.ErrUnauthenticated)
@@ -52,14 +55,14 @@ func (users *userTable) startSession(ctx context.Context, a Account) (string, Pr
 		Account:   a.Name,
 		AccountAt: a.At,
 	}
-	if users.shared != nil {
-		ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
-		defer cancel()
-		if err := users.shared.AddSession(ctx, login); err != nil {
-			users.log.Warn("a login works only on this node until the database is back", "name", a.Name, "error", err)
-		}
+	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
+	defer cancel()
+	err := users.shared.AddSession(ctx, login)
+	if err != nil {
+		users.log.Warn("a login is not stored, so it works only on this node, and not for long",
+			"name", a.Name, "error", err)
 	}
-	if !users.openSession(login) {
+	if !users.openSession(login, errors.Is(err, inspection.ErrDiskFull)) {
 		return "", Principal{}, errBadLogin // the account changed during the password check
 	}
 	return token, a.Principal, nil
@@ -67,7 +70,7 @@ func (users *userTable) startSession(ctx context.Context, a Account) (string, Pr
 
 // openSession makes a login valid on this node. It returns false if the account has changed since the login, or if the
 // user has logged out on this node.
-func (users *userTable) openSession(login LoginSession) bool {
+func (users *userTable) openSession(login LoginSession, unstored bool) bool {
 	users.mu.Lock()
 	defer users.mu.Unlock()
 	a, ok := users.accounts[login.Account]
@@ -77,7 +80,7 @@ func (users *userTable) openSession(login LoginSession) bool {
 	if users.sessions[login.Digest] != nil {
 		return true
 	}
-	s := &session{principal: a.Principal, used: time.Now().Add(-login.Idle)}
+	s := &session{principal: a.Principal, used: time.Now().Add(-login.Idle), unstored: unstored}
 	s.reported = s.used
 	s.valid, s.cancel = context.WithCancelCause(context.Background())
 	s.idle = time.AfterFunc(sessionIdleTimeout, func() {
@@ -106,7 +109,7 @@ func (reg *Registry) IdentifySession(ctx context.Context, token string) (Princip
 	users := reg.users
 	digest := hashSecret(token)
 	s := users.useSession(digest)
-	if s == nil && users.shared != nil && len(token) == base64.RawURLEncoding.EncodedLen(tokenBytes) {
+	if s == nil && len(token) == base64.RawURLEncoding.EncodedLen(tokenBytes) {
 		// Treat a database error like an unknown token, so that the console shows the login form.
 		if err := users.adoptSession(ctx, digest); err != nil {
 			users.log.DebugContext(ctx, "a session cannot be looked up", "error", err)
@@ -143,14 +146,14 @@ func (users *userTable) adoptSession(ctx context.Context, digest string) error {
 		return ctx.Err()
 	}
 	found, err := users.shared.Sessions(ctx, digest)
-	if err != nil || len(found) == 0 || found[0].Idle >= sessionIdleTimeout || users.openSession(found[0]) {
+	if err != nil || len(found) == 0 || found[0].Idle >= sessionIdleTimeout || users.openSession(found[0], false) {
 		return err
 	}
 	// This node's copy of the account may be stale, so reload the accounts and try again.
 	records, err := users.store.SharedRecords(ctx)
 	if err == nil {
 		users.load(records)
-		users.openSession(found[0])
+		users.openSession(found[0], false)
 	}
 	return err
 }
@@ -163,25 +166,24 @@ func (reg *Registry) LogOut(ctx context.Context, token string) {
 	users.mu.Lock()
 	// Write the logout to the database only if the session exists. Anybody may call LogOut, so an unknown token must
 	// not cause a write.
-	shared := users.sessions[digest] != nil && users.shared != nil
-	if shared {
+	exists := users.sessions[digest] != nil
+	if exists {
 		users.loggedOut[digest] = true
 	}
 	users.endSession(digest, errors.New("logged out"))
 	users.mu.Unlock()
-	if !shared {
+	if !exists {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
 	defer cancel()
 	if err := users.reportSessions(ctx); err != nil {
-		users.log.Warn("a logout reaches the other nodes only when the database is back", "error", err)
+		users.log.Warn("a logout is stored only when the database is back", "error", err)
 	}
 }
 
 // SyncSessions writes this node's session activity to the database, and ends the local sessions that have ended on
-// another node. Call it every few seconds if there is a SessionStore. It does not access the database while the node
-// has no sessions.
+// another node. Call it every few seconds. It does not access the database while the node has no sessions.
 func (reg *Registry) SyncSessions(ctx context.Context) error {
 	users := reg.users
 	errReport := users.reportSessions(ctx)
@@ -202,7 +204,7 @@ func (reg *Registry) SyncSessions(ctx context.Context) error {
 	users.mu.Lock()
 	defer users.mu.Unlock()
 	for _, digest := range digests {
-		if !stored[digest] {
+		if s := users.sessions[digest]; s != nil && !s.unstored && !stored[digest] {
 			users.endSession(digest, errNoSession)
 		}
 	}

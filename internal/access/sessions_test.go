@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,15 +13,22 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// memorySessions is an in-memory SessionStore. It is not safe for concurrent use.
+// memorySessions is an in-memory SessionStore.
 type memorySessions struct {
+	mu            sync.Mutex
 	logins        map[string]access.LoginSession
 	used          map[string]time.Time
 	reads, writes int
 	err           error // err, if set, is returned by every method.
 }
 
+func newMemorySessions() *memorySessions {
+	return &memorySessions{logins: map[string]access.LoginSession{}, used: map[string]time.Time{}}
+}
+
 func (m *memorySessions) AddSession(_ context.Context, s access.LoginSession) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if m.writes++; m.err == nil {
 		m.logins[s.Digest] = s
 		m.used[s.Digest] = time.Now()
@@ -29,6 +37,8 @@ func (m *memorySessions) AddSession(_ context.Context, s access.LoginSession) er
 }
 
 func (m *memorySessions) Sessions(_ context.Context, digests ...string) (found []access.LoginSession, _ error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.reads++
 	for _, digest := range digests {
 		if s, ok := m.logins[digest]; ok && m.err == nil {
@@ -40,6 +50,8 @@ func (m *memorySessions) Sessions(_ context.Context, digests ...string) (found [
 }
 
 func (m *memorySessions) UpdateSessions(_ context.Context, idle map[string]time.Duration, loggedOut []string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if m.writes++; m.err != nil {
 		return m.err
 	}
@@ -74,7 +86,7 @@ type twoNodes struct {
 func withTwoNodes(t *testing.T, test func(c twoNodes)) {
 	synctest.Test(t, func(t *testing.T) {
 		records := &memoryStore{}
-		db := &memorySessions{logins: map[string]access.LoginSession{}, used: map[string]time.Time{}}
+		db := newMemorySessions()
 		c := twoNodes{T: t, a: openNode(t, records, db), b: openNode(t, records, db), db: db}
 		c.must(c.a.AddAccount(t.Context(), "root", anna, password))
 		var err error
@@ -178,5 +190,17 @@ func TestNodeWithoutSessionsLeavesTheDatabaseAlone(t *testing.T) {
 		if got := c.db.reads + c.db.writes - before; got != 0 {
 			c.Errorf("got %d calls, want none", got)
 		}
+	})
+}
+
+func TestLoginLastsOnAFullDisk(t *testing.T) {
+	withTwoNodes(t, func(c twoNodes) {
+		c.db.err = inspection.ErrDiskFull
+		var err error
+		c.token, _, err = c.a.LogIn(c.Context(), "10.0.0.1", "anna", password)
+		c.must(err)
+		c.db.err = nil // A full disk can still be read.
+		c.must(c.a.SyncSessions(c.Context()))
+		c.accepts(c.a)
 	})
 }

@@ -17,7 +17,7 @@ import (
 // advance the clock.
 func withAccount(t *testing.T, test func(t *testing.T, reg *access.Registry)) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &memoryStore{}, nil, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, newMemorySessions(), discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}

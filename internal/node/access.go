@@ -21,11 +21,7 @@ import (
 // openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
 func (n *Node) openAccess(ctx context.Context) error {
 	var err error
-	var sessions access.SessionStore
-	if n.journal != nil {
-		sessions = n.store
-	}
-	if n.access, err = access.Open(ctx, n.store, sessions, n.log); err != nil {
+	if n.access, err = access.Open(ctx, n.store, n.store, n.log); err != nil {
 		return err
 	}
 	n.onClose(func(context.Context) error { return n.access.Close() })
@@ -77,19 +73,15 @@ func (n *Node) ssoGroups() []access.Group {
 	return v.SSO.Grants()
 }
 
-// syncSessionsEvery is how often login sessions are synchronised between nodes. A logout on another node takes up to
-// this long to take effect here.
+// syncSessionsEvery is how often login sessions are synchronised with the database. A logout on another node takes
+// up to this long to take effect here.
 const syncSessionsEvery = 2 * time.Second
 
 // startAccessTasks starts the goroutines that synchronise login sessions, maintain certificates and watch the admin key
 // file. They run until ctx ends.
 func (n *Node) startAccessTasks(ctx context.Context, work *sync.WaitGroup) {
-	if n.journal != nil {
-		const failure = "logouts are not exchanged with the other nodes: the known sessions stay valid"
-		work.Go(func() {
-			syncutil.Repeat(ctx, syncSessionsEvery, n.log, failure, n.access.SyncSessions)
-		})
-	}
+	const failure = "sessions are not synchronised with the database: the known sessions stay valid"
+	work.Go(func() { syncutil.Repeat(ctx, syncSessionsEvery, n.log, failure, n.access.SyncSessions) })
 	if n.certs != nil {
 		work.Go(func() { n.certs.Run(ctx) })
 	}

@@ -68,7 +68,7 @@ func (d stationDirectory) Stations(ctx context.Context) (all []readiness.Station
 		names = append(names, station{name.Line, name.Station})
 	}
 	for _, at := range sortStations(names) {
-		all = append(all, d.describe(at))
+		all = append(all, d.describe(ctx, at))
 	}
 	return all, ctx.Err()
 }
@@ -85,7 +85,7 @@ func (d stationDirectory) Station(ctx context.Context, line, name string) (info 
 				line, name, inspection.ErrNotFound)
 		}
 	}
-	info = d.describe(at)
+	info = d.describe(ctx, at)
 	if info.Mode.Mode != inspection.ModeSetup {
 		return info, nil
 	}
@@ -99,16 +99,23 @@ func (d stationDirectory) Station(ctx context.Context, line, name string) (info 
 	return info, nil
 }
 
+// takesCalls reports whether a station's newest image came in a single call, and no camera has left the station lately.
+func (d stationDirectory) takesCalls(ctx context.Context, at station) bool {
+	newest, err := d.node.store.NewestResult(ctx, at.line, at.name, nil)
+	return err == nil && newest.Frame.Key.IsCall() && !d.node.cameras.ListByStation(at.line, at.name).Left
+}
+
 // describe returns a station's status, mode, job order and cameras. Unlike Node.stationStatus, it ignores which node
 // each camera is connected to, so that all nodes give the same answer.
-func (d stationDirectory) describe(at station) readiness.StationInfo {
+func (d stationDirectory) describe(ctx context.Context, at station) readiness.StationInfo {
 	cameras := d.node.cameras.ListByStation(at.line, at.name).All()
 	s := d.node.stationInputs(at, readiness.StationCameras{Local: cameras})
 	s.Setup = false
 	s.Holder = nil
+	s.TakesCalls = len(cameras) == 0 && !s.Armed && d.takesCalls(ctx, at)
 	checks := d.KnownChallenges(trace.ChallengeQuery{Line: at.line, Station: at.name})
 	status := s.Status()
-	if len(cameras) == 0 {
+	if len(cameras) == 0 && !s.TakesCalls {
 		status.Reason = "no camera is connected: add one, or start its client and check its network"
 	}
 	return readiness.StationInfo{

@@ -84,7 +84,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	log := slog.New(slog.DiscardHandler)
 	secure := &secureServer{store: openTestStore(t)}
 	var err error
-	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, nil, log); err != nil {
+	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, forgetfulSessions{}, log); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = secure.registry.Close() })
@@ -475,4 +475,17 @@ func TestNetworkListenerNeedsCertificates(t *testing.T) {
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "Certificates") {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
 	}
+}
+
+// forgetfulSessions stores no session. The node's own copies suffice, because no test here synchronises them.
+type forgetfulSessions struct{}
+
+func (forgetfulSessions) AddSession(context.Context, access.LoginSession) error { return nil }
+
+func (forgetfulSessions) Sessions(context.Context, ...string) ([]access.LoginSession, error) {
+	return nil, nil
+}
+
+func (forgetfulSessions) UpdateSessions(context.Context, map[string]time.Duration, []string) error {
+	return nil
 }

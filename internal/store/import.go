@@ -29,8 +29,8 @@ const (
 	importedGeneration = "import"
 )
 
-// notImported lists the tables that Import skips, because they contain only metadata about the SQLite file.
-var notImported = []string{versionTable, "database_file"}
+// notImported lists the tables that Import skips, because they are valid only for the SQLite file.
+var notImported = []string{versionTable, "database_file", "sessions"}
 
 // nodeColumns maps each table to the column that contains a node's name. SQLite databases leave that column empty, so
 // the import fills in this node's name.

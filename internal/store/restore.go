@@ -187,7 +187,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 		}
 		if err == nil && evidence != "" { // Do this after every restore, even if the backup contains no results.
 			_, err = t.raiseRevisionFloor(t.w.monotonic.now())
-			err = cmp.Or(err, t.auditDatabase(inspection.ActionRestore, "the store was restored: "+evidence))
+			err = cmp.Or(err, t.endSessions(),
+				t.auditDatabase(inspection.ActionRestore, "the store was restored: "+evidence))
 		}
 		return err
 	})

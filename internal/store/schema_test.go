@@ -37,7 +37,7 @@ func queryStrings(t *testing.T, q RowSource, query string) (values []string) {
 func TestIntegrationSchemasMatch(t *testing.T) {
 	// onlyShared lists the tables that exist only in PostgreSQL.
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
-		"'change_stamps', 'commands', 'expired_images', 'sessions', 'station_terms'"
+		"'change_stamps', 'commands', 'expired_images', 'station_terms'"
 	// Ignore the SQLite column results.changed, which exists only for the sake of a CHECK constraint.
 	lite := queryStrings(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')

@@ -3,15 +3,14 @@ package store
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// sessionCounts is the SQL condition (PostgreSQL only) for a login session to be valid. A database restart, failover or
-// loss of commits could undo a logout, so each of them invalidates all sessions.
+// sessionCounts is the SQL condition for a login session in PostgreSQL to be valid. A database restart, failover or loss
+// of commits could undo a logout, so each of them invalidates all sessions. SQLite needs only endSessions.
 const sessionCounts = "generation = (SELECT generation FROM server WHERE one = 1 AND incarnation = " + incarnation + ")"
 
 // sessionKeep is how long an unused login session is kept in the database. It is longer than any idle timeout.
@@ -44,6 +43,10 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]access.Login
 		access.LoginSession
 		used inspection.Instant
 	}
+	valid := s.dialect().InStrings("digest", "$1")
+	if s.cfg.shared() {
+		valid += " AND " + sessionCounts
+	}
 	q := SelectRows(func(r *row) []Column {
 		return []Column{
 			{"digest", &r.Digest},
@@ -51,7 +54,7 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]access.Login
 			{"account_at", TimeColumn{&r.AccountAt}},
 			{"used", &r.used},
 		}
-	}, "sessions WHERE digest = ANY (string_to_array($1, ',')) AND "+sessionCounts, strings.Join(digests, ","))
+	}, "sessions WHERE "+valid, JSONList(digests))
 	rows, err := ReadAll(ctx, s.nodePool, q)
 	if err != nil {
 		return nil, fmt.Errorf("store: read sessions: %w", err)
@@ -69,7 +72,7 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]access.Login
 func (s *Store) UpdateSessions(ctx context.Context, idle map[string]time.Duration, loggedOut []string) error {
 	err := s.w.transact(ctx, func(t *Tx) error {
 		for digest, ago := range idle {
-			const touch = "UPDATE sessions SET used = greatest(used, $2) WHERE digest = $1"
+			const touch = "UPDATE sessions SET used = $2 WHERE digest = $1 AND used < $2"
 			if _, err := t.Exec(touch, digest, int64(s.Now().Add(-ago))); err != nil {
 				return err
 			}
@@ -85,4 +88,10 @@ func (s *Store) UpdateSessions(ctx context.Context, idle map[string]time.Duratio
 		return fmt.Errorf("store: update sessions: %w", err)
 	}
 	return nil
+}
+
+// endSessions deletes all login sessions after a restore, because the backup may be older than a logout.
+func (t *Tx) endSessions() error {
+	_, err := t.Exec("DELETE FROM sessions")
+	return err
 }

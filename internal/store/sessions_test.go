@@ -1,10 +1,16 @@
 package store
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -44,4 +50,31 @@ func TestIntegrationSessionsEndWithTheGeneration(t *testing.T) {
 	want("after a restore", 0)
 	must(s.UpdateSessions(ctx, map[string]time.Duration{"a": 0}, nil))
 	want("in the next generation", 0)
+}
+
+func TestSessionsOfASingleNodeOutlastARestartButNoRestore(t *testing.T) {
+	ctx := t.Context()
+	dir := t.TempDir()
+	session := func(when string, want int, work func(*Store)) {
+		t.Helper()
+		s, err := Open(ctx, Config{Dir: dir, Node: "a"}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		noError(t, err)
+		defer s.Close()
+		if found, err := s.Sessions(ctx, "a", "b", "unknown"); err != nil || len(found) != want {
+			t.Fatalf("%s: got %+v, %v; want %d sessions", when, found, err, want)
+		}
+		work(s)
+	}
+	session("at first", 0, func(s *Store) {
+		for _, digest := range []string{"a", "b"} {
+			noError(t, s.AddSession(ctx, access.LoginSession{Digest: digest, Account: "anna", AccountAt: time.Now()}))
+		}
+		noError(t, s.UpdateSessions(ctx, map[string]time.Duration{"a": 0}, []string{"b"}))
+	})
+	session("after a logout and a restart", 1, func(*Store) {})
+
+	database := filepath.Join(dir, datadir.DatabaseFile)
+	noError(t, datadir.CopyDatabase(ctx, database, database+".backup"))
+	noError(t, os.Rename(database+".backup", database))
+	session("after a restore", 0, func(*Store) {})
 }

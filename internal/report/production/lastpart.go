@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
@@ -24,7 +25,13 @@ const (
 	// codeHandshake means that the PLC did not receive OK for the part, whatever the part's verdict was.
 	codeHandshake = "HANDSHAKE"
 	codeNotJudged = "NOT_JUDGED" // codeNotJudged means that a frame of the part is lost, late or unusable.
+	// codeNoCalls means that the last part came in a single call, longer than maxCallPause ago.
+	codeNoCalls = "NO_CALLS"
 )
+
+// maxCallPause is how long the screen shows OK for a part that came in a single call. No connection reveals that the
+// caller has stopped, so the OK must end by itself.
+const maxCallPause = 10 * time.Minute
 
 func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest) (*assayv1.LastPart, error) {
 	line, station, err := api.NamedStation(ctx, r)
@@ -47,6 +54,9 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 		handshake = s.router.Handshake(ctx, line, station)
 	}
 	m := answer(info, last, handshake)
+	if m.GetOk() && isOldCall(last.newest) {
+		m = notGood(codeNoCalls, "no image has arrived in the last ten minutes")
+	}
 	if last.newest == nil {
 		return m, nil
 	}
@@ -60,6 +70,10 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 		}
 	}
 	return m, nil
+}
+
+func isOldCall(r *inspection.Result) bool {
+	return r.Frame.Key.IsCall() && time.Since(r.Received) > maxCallPause
 }
 
 // lastPart describes the latest part at a station: its newest frame, and whether the interlock allows the part.

@@ -31,6 +31,10 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 			Recording: readiness.RecordingStatus{DiskFailing: diskFailing},
 		}.Status()}
 	}
+	calls := func(diskFailing bool) readiness.StationInfo {
+		station := readiness.Station{TakesCalls: true, Recording: readiness.RecordingStatus{DiskFailing: diskFailing}}
+		return readiness.StationInfo{StationStatus: station.Status()}
+	}
 	wentLive := readiness.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
 	passed := &inspection.EffectiveVerdict{Verdict: inspection.Pass, Source: inspection.SourceModel}
 	failed := &inspection.EffectiveVerdict{Verdict: inspection.Fail, Source: inspection.SourceModel}
@@ -57,6 +61,8 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"no part":                   {want: "NOT_INSPECTED"},
 		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},
 		"bad":                       {part: &trace.Run{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
+		"fed by calls":              {station: calls(false), part: good},
+		"calls and a full disk":     {station: calls(true), part: good, want: "DISK", fault: true},
 		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA", fault: true},
 		"samples wait":              {station: backlog(false, false), part: good},
 		"samples wait before a PLC": {station: backlog(true, false), part: good, want: "BACKLOG", fault: true},
@@ -79,5 +85,17 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 				t.Errorf("got %v, want the problem %q, as a fault: %v", got, c.want, c.fault)
 			}
 		})
+	}
+}
+
+func TestOnlyTheOKOfACallExpires(t *testing.T) {
+	call := inspection.Frame{Key: inspection.CameraName{}.CallKey("a")}
+	long := time.Now().Add(-2 * maxCallPause)
+	if !isOldCall(&inspection.Result{Frame: call, Received: long}) {
+		t.Error("an old call still shows OK")
+	}
+	if isOldCall(&inspection.Result{Frame: call, Received: time.Now()}) ||
+		isOldCall(&inspection.Result{Received: long}) {
+		t.Error("a new call or a connected camera's last part shows no OK")
 	}
 }

@@ -910,7 +910,8 @@ type NewDisposition struct {
 	// The operator had not seen the model's verdict.
 	Blind bool `protobuf:"varint,10,opt,name=blind,proto3" json:"blind,omitempty"`
 	// The revision of the result that the operator saw. For RecordPartDispositions, give the part's revision instead. The
-	// call returns ABORTED if the revision is out of date.
+	// call returns ABORTED if the revision is out of date, unless all of its dispositions stop the part. REAL, ESCAPE,
+	// JUDGED_BAD and INCONCLUSIVE are then treated as if they had no revision.
 	// The field is optional, except when relaxing or withdrawing another person's decision. Omitting it then also returns
 	// ABORTED.
 	Revision uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`

@@ -30,3 +30,12 @@ CREATE INDEX results_kept ON results ((CASE WHEN simulated = 1 THEN 0
     WHEN open = 1 AND unjudged = 0 THEN CASE WHEN effective_verdict = 'PASS' THEN 4 ELSE 5 END
     WHEN labelled = 1 THEN 3 ELSE base_rank END), n)
     WHERE image_state = 'kept';
+
+-- Logins to the page (ADR 0066).
+CREATE TABLE sessions (
+    digest     TEXT PRIMARY KEY, -- of the token
+    account    TEXT    NOT NULL,
+    account_at INTEGER NOT NULL, -- shared_records.at of the account
+    generation TEXT    NOT NULL, -- always empty: a node that finds a restored database deletes the sessions
+    used       INTEGER NOT NULL
+);
