@@ -5,7 +5,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <zlib.h>
 
 #define ASSAY_PNG_MESSAGE 200
 
@@ -30,8 +29,6 @@ static uint8_t *assay_png_advance(png_structp png, size_t n) {
 }
 
 static void assay_png_read(png_structp png, png_bytep to, size_t n) { memcpy(to, assay_png_advance(png, n), n); }
-static void assay_png_write(png_structp png, png_bytep from, size_t n) { memcpy(assay_png_advance(png, n), from, n); }
-static void assay_png_flush(png_structp png) {}
 
 // Decodes into height rows of stride bytes: BGR if colour, else grey. Alpha is dropped. 16-bit samples stay big-endian.
 // Returns 0, or -1 with a message.
@@ -67,32 +64,4 @@ static int assay_decode_png(uint8_t *data, size_t size, uint8_t *out, size_t str
   png_read_end(png, info);
   png_destroy_read_struct(&png, &info, NULL);
   return 0;
-}
-
-// Encodes 8-bit BGR if colour, else grey, into out, which holds size bytes. Returns the file's length, or -1 with a
-// message.
-static long assay_encode_png(uint8_t *pixels, unsigned width, unsigned height, size_t stride, int colour, uint8_t *out,
-                             size_t size, char *message) {
-  assay_png_file file = {out, size, 0};
-  strcpy(message, "out of memory");
-  png_structp png = png_create_write_struct(PNG_LIBPNG_VER_STRING, message, assay_png_fail, assay_png_warned);
-  if (!png) return -1;
-  png_infop info = png_create_info_struct(png);
-  if (setjmp(png_jmpbuf(png))) {
-    png_destroy_write_struct(&png, &info);
-    return -1;
-  }
-  if (!info) png_longjmp(png, 1);
-  png_set_write_fn(png, &file, assay_png_write, assay_png_flush);
-  png_set_filter(png, PNG_FILTER_TYPE_BASE, PNG_FILTER_SUB);
-  png_set_compression_level(png, Z_BEST_SPEED);
-  png_set_compression_strategy(png, Z_RLE);
-  png_set_IHDR(png, info, width, height, 8, colour ? PNG_COLOR_TYPE_RGB : PNG_COLOR_TYPE_GRAY, PNG_INTERLACE_NONE,
-               PNG_COMPRESSION_TYPE_DEFAULT, PNG_FILTER_TYPE_DEFAULT);
-  png_write_info(png, info);
-  if (colour) png_set_bgr(png);
-  for (unsigned y = 0; y < height; y++) png_write_row(png, pixels + y * stride);
-  png_write_end(png, info);
-  png_destroy_write_struct(&png, &info);
-  return file.at;
 }

@@ -32,14 +32,20 @@ func TestGreyPNGRoundTrip(t *testing.T) {
 }
 
 func TestColourPNGRoundTrip(t *testing.T) {
-	for _, size := range []image.Point{{1, 1}, {1, 9}, {301, 200}} {
+	for _, size := range []image.Point{{1, 1}, {1, 9}, {301, 200}, {300, 200}} {
 		pixels := make([]byte, 3*size.X*size.Y)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(pixels) // Noise is the largest that a file can become.
+		_, _ = rand.NewChaCha8([32]byte{}).Read(pixels)
+		if size.X == 300 { // Long runs are compressed in another way than noise.
+			clear(pixels[len(pixels)/8:])
+		}
 		var p Image
 		p.borrow(pixels, size.X, size.Y, 3)
 		var file bytes.Buffer
 		if err := p.WritePNG(&file); err != nil {
 			t.Fatal(err)
+		}
+		if size.X == 300 && file.Len() > len(pixels)/7 {
+			t.Errorf("a file that is seven eighths black has %d of %d bytes", file.Len(), len(pixels))
 		}
 		got, err := png.Decode(&file)
 		if err != nil || got.Bounds().Size() != size {

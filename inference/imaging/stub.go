@@ -5,7 +5,6 @@ package imaging
 import (
 	"fmt"
 	"image"
-	"io"
 
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
@@ -38,12 +37,6 @@ func (w *Worker) DecodeFor(inspection.Image, []Spec, bool, *Image) error {
 
 // CheckFastJPEG is a stub for builds without OpenCV. It always returns an error.
 func CheckFastJPEG() error { return errMissing }
-
-// GreyPNG is a stub for builds without OpenCV. It always returns an error.
-func GreyPNG(*image.Gray) ([]byte, error) { return nil, errMissing }
-
-// WritePNG is a stub for builds without OpenCV. It always returns an error.
-func (p *Image) WritePNG(io.Writer) error { return errMissing }
 
 // DecodePart is a stub for builds without OpenCV. It decodes nothing.
 func (w *Worker) DecodePart(*File, image.Rectangle, image.Point, *Image) (image.Rectangle, float64) {
