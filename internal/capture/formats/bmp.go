@@ -44,7 +44,7 @@ func readBMP(data []byte, o Options) (inspection.Image, error) {
 	}
 	convert := bmpConverter(c, bits, le.Uint32(data[bmpHeaderSize:]) > bmpInfoHeader)
 	isTopDown := int32(le.Uint32(data[bmpHeight:])) < 0
-	p := newPixels(image.Pt(c.Width, c.Height), channels)
+	p := o.allocate(image.Pt(c.Width, c.Height), channels)
 	for i := range c.Height {
 		y := c.Height - 1 - i
 		if isTopDown {

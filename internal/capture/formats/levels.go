@@ -108,15 +108,20 @@ func (l Levels) Table() *[65536]byte {
 	return &t
 }
 
-func (l Levels) grey(v float64) byte {
-	above := min(max(v, l.Black), l.White) - l.Black
-	switch {
-	case !l.heights:
-		return byte(above*255/(l.White-l.Black) + 0.5)
-	case v == l.missing || math.IsNaN(v) || math.IsInf(v, 0):
+// grey runs for each sample of a height map, so it avoids the built-in min and max, which are slow for floats.
+func (l *Levels) grey(v float64) byte {
+	if l.heights && (v == l.missing || !(math.Abs(v) <= math.MaxFloat64)) {
 		return 0
 	}
-	return byte(above*254/(l.White-l.Black) + 1.5)
+	if v < l.Black {
+		v = l.Black
+	} else if v > l.White {
+		v = l.White
+	}
+	if l.heights {
+		return byte((v-l.Black)*254/(l.White-l.Black) + 1.5)
+	}
+	return byte((v-l.Black)*255/(l.White-l.Black) + 0.5)
 }
 
 // check returns an inspection.ErrImage if too many heights are missing. Otherwise it calls WarnIfNarrow.

@@ -18,6 +18,14 @@ func newPixels(size image.Point, bytes int) pixels {
 	return pixels{size.X, size.Y, bytes, make([]byte, size.X*size.Y*bytes)}
 }
 
+// allocate is like newPixels, but the caller must write every byte.
+func (o Options) allocate(size image.Point, bytes int) pixels {
+	if o.Allocate == nil {
+		return newPixels(size, bytes)
+	}
+	return pixels{size.X, size.Y, bytes, o.Allocate(size.X * size.Y * bytes)}
+}
+
 func (p pixels) row(y int) []byte { return p.data[y*p.width*p.channels:][:p.width*p.channels] }
 
 func (p pixels) image() inspection.Image {

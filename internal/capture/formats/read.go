@@ -28,6 +28,9 @@ type Options struct {
 	// Admit, if set, is called with an image's size in pixels and its number of channels, before the pixels are decoded.
 	// It may be called several times. If it returns an error, Read returns that error.
 	Admit func(width, height, channels int) error
+	// Allocate, if set, returns memory of the given size, which may become the image's pixels. It need not be zeroed. It
+	// is called at most once.
+	Allocate func(size int) []byte
 	// Warn, if set, is called when an image's pixel values span only a small fraction of the range given by Levels. See
 	// WarnOnce.
 	Warn func(message string)

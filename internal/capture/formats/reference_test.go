@@ -11,10 +11,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/image/bmp"
 	"golang.org/x/image/tiff"
+	"golang.org/x/image/tiff/lzw"
 )
 
 // plainPixels decodes a file with golang.org/x/image, and converts it one pixel at a time. It returns nil if the file is
@@ -91,7 +93,7 @@ func randomTIFF(random *rand.Rand, bits, predictor int) (file, firstBlock []byte
 	tags := map[int][]int{
 		tagWidth: {width}, tagHeight: {height}, tagSamplesPerPixel: {samples}, tagPredictor: {predictor},
 		tagBitsPerSample: slices.Repeat([]int{bits}, samples), tagPhotometric: {1 + samples/3},
-		tagCompression: {pick(random, compressionNone, compressionDeflate)},
+		tagCompression: {pick(random, compressionNone, compressionDeflate, compressionLZW)},
 	}
 	block, offsets, lengths := image.Pt(width, 1+random.IntN(height)), tagStripOffsets, tagStripBytes
 	tags[tagRowsPerStrip] = []int{block.Y}
@@ -111,6 +113,9 @@ func randomTIFF(random *rand.Rand, bits, predictor int) (file, firstBlock []byte
 			z.Write(data)
 			z.Close()
 			data = packed.Bytes()
+		}
+		if tags[tagCompression][0] == compressionLZW {
+			data = plainLZW(data)
 		}
 		tags[offsets] = append(tags[offsets], 8+len(body))
 		tags[lengths] = append(tags[lengths], len(data))
@@ -138,6 +143,7 @@ func randomTIFF(random *rand.Rand, bits, predictor int) (file, firstBlock []byte
 func TestBMPAndTIFFGiveThePixelsOfTheLibrary(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	o := Options{Levels: Levels{Black: 1000, White: 60000}}
+	o.Allocate = func(size int) []byte { return randomBytes(random, size) }
 	read := 0
 	for trial := range 600 {
 		file, decode := randomBMP(random), bmp.Decode
@@ -178,6 +184,64 @@ func TestPackedSamplesAreReadBitByBit(t *testing.T) {
 			if want := levels.grey(float64(sample)); got != want {
 				t.Fatalf("%d bits: sample %d is %d, want %d", bits, i, got, want)
 			}
+		}
+	}
+}
+
+// plainLZW compresses as section 13 of TIFF 6.0 describes.
+func plainLZW(data []byte) (out []byte) {
+	table, width, bit := map[string]int{}, lzwMinBits, 0
+	put := func(code int) {
+		for i := width - 1; i >= 0; i, bit = i-1, bit+1 {
+			if bit%8 == 0 {
+				out = append(out, 0)
+			}
+			out[bit/8] |= byte(code>>i&1) << (7 - bit%8)
+		}
+	}
+	put(lzwClear)
+	for len(data) > 0 {
+		code, n := int(data[0]), 1
+		for ; n < len(data) && table[string(data[:n+1])] != 0; n++ {
+			code = table[string(data[:n+1])]
+		}
+		put(code)
+		table[string(data[:min(n+1, len(data))])+strings.Repeat("end", max(n+1-len(data), 0))] = lzwFirstFree + len(
+			table,
+		)
+		data = data[n:]
+		if free := lzwFirstFree + len(table); free == 4094 {
+			put(lzwClear)
+			table, width = map[string]int{}, lzwMinBits
+		} else if free == 1<<width {
+			width++
+		}
+	}
+	put(lzwEnd)
+	return out
+}
+
+func TestLZWAgreesWithTheLibrary(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	var d lzwDecoder
+	for trial := range 24 {
+		data := randomBytes(random, random.IntN(9000))
+		for i := range data {
+			data[i] %= []byte{1, 2, 9, 255}[trial%4]
+		}
+		packed := plainLZW(data)
+		if got, err := d.decode(packed, 1<<20); err != nil || !bytes.Equal(got, data) {
+			t.Fatalf("trial %d: got %d of %d bytes, %v", trial, len(got), len(data), err)
+		}
+		packed[random.IntN(len(packed))] ^= byte(random.Uint32())
+		packed = packed[:len(packed)-trial%2*random.IntN(len(packed))]
+		want, wantErr := io.ReadAll(lzw.NewReader(bytes.NewReader(packed), lzw.MSB, 8))
+		if got, err := d.decode(
+			packed,
+			1<<30,
+		); (err == nil) != (wantErr == nil) ||
+			err == nil && !bytes.Equal(got, want) {
+			t.Fatalf("trial %d, damaged: got %d bytes, %v; want %d bytes, %v", trial, len(got), err, len(want), wantErr)
 		}
 	}
 }

@@ -3,14 +3,14 @@ package formats
 import (
 	"bytes"
 	"cmp"
-	"compress/zlib"
+	"errors"
 	"fmt"
 	"image"
 	"io"
 	"math"
 	"slices"
 
-	"golang.org/x/image/tiff/lzw"
+	"github.com/klauspost/compress/zlib"
 )
 
 // tiffLayout decodes grey and RGB TIFF files. Their samples may be signed, floating point, bit-packed, 32 bits wide,
@@ -24,6 +24,10 @@ type tiffLayout struct {
 	channels               int   // channels counts the samples of a pixel that are not ignored.
 	bits, format           int   // the BitsPerSample and SampleFormat tags
 	compression, predictor int
+
+	// The decompressors are reused, because many writers make a strip of each row.
+	lzw      *lzwDecoder
+	inflater io.Reader
 }
 
 func layoutOf(d directory) *tiffLayout {
@@ -101,7 +105,7 @@ func (l *tiffLayout) check() error {
 	case !isGrey && !isRGB:
 		return unreadTIFF("%d channels (%s) in photometric interpretation %d",
 			l.channels, l.describeSamples(), photometric)
-	case decompressors[l.compression] == nil:
+	case !slices.Contains(compressions, l.compression):
 		return unreadTIFF("compression %d", l.compression)
 	case l.predictor > predictorFloat, l.predictor == predictorFloat && l.format != sampleFloat:
 		return unreadTIFF("predictor %d", l.predictor)
@@ -119,7 +123,7 @@ func (l *tiffLayout) read(o Options) (pixels, error) {
 		return pixels{}, err
 	}
 	if l.bits == 8 && l.format == sampleUnsigned {
-		return l.pixels(Levels{White: 255})
+		return l.pixels(o, Levels{White: 255})
 	}
 	levels := o.Levels
 	if err := levels.require(l.describeSamples()); err != nil {
@@ -131,33 +135,31 @@ func (l *tiffLayout) read(o Options) (pixels, error) {
 	if l.format == sampleFloat && l.bits == 32 {
 		levels.missing = float64(float32(levels.missing))
 	}
-	p, err := l.pixels(levels)
+	p, err := l.pixels(o, levels)
 	if err != nil {
 		return p, err
 	}
 	return p, levels.check(p.data, o.Warn)
 }
 
-func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
+func (l *tiffLayout) pixels(o Options, levels Levels) (pixels, error) {
 	across := (l.size.X + l.block.X - 1) / l.block.X
 	blocks := across * ((l.size.Y + l.block.Y - 1) / l.block.Y) // blocks per plane
 	if min(len(l.offsets), len(l.lengths))/l.planes < blocks || l.samples > l.channels && !l.isInFile() {
 		return pixels{}, fmt.Errorf("%w: TIFF: strips or tiles are missing", ErrDamaged)
 	}
-	p := newPixels(l.size, l.channels)
+	p := o.allocate(l.size, l.channels)
 	rows := l.rows(levels)
 	row := make([]byte, (len(rows.words)*l.bits+7)/8)
 	for i := range blocks * min(l.planes, l.channels) {
 		left := i % across * l.block.X
 		top := i % blocks / across * l.block.Y
-		r, err := decompressors[l.compression](l.section(int64(l.offsets[i]), int64(l.lengths[i])))
+		r, err := l.decompress(l.section(int64(l.offsets[i]), int64(l.lengths[i])), len(row)*l.block.Y)
 		for y := top; y < min(top+l.block.Y, l.size.Y) && err == nil; y++ {
 			_, err = io.ReadFull(r, row)
 			rows.convert(p.data[(y*l.size.X+left)*l.channels+i/blocks:], row, min(l.block.X, l.size.X-left))
 		}
-		// Read to the end of the block, to verify Deflate's checksum or LZW's end marker. Writers of the rarer kinds of
-		// sample may omit that marker.
-		if err == nil && (l.compression != compressionLZW || l.isBaseline()) {
+		if err == nil && l.inflater != nil { // Read to the end of the block, to verify its checksum.
 			_, err = io.Copy(io.Discard, io.LimitReader(r, int64(len(row)*l.block.Y)))
 		}
 		if err != nil {
@@ -180,17 +182,39 @@ func (l *tiffLayout) value(word uint64) float64 {
 	return math.Float64frombits(word)
 }
 
-var decompressors = map[int]func([]byte) (io.Reader, error){
-	compressionNone: func(data []byte) (io.Reader, error) { return bytes.NewReader(data), nil },
-	compressionLZW: func(data []byte) (io.Reader, error) {
-		return lzw.NewReader(bytes.NewReader(data), lzw.MSB, 8), nil
-	},
-	compressionDeflate:    inflate,
-	compressionOldDeflate: inflate,
-	compressionPackBits:   func(data []byte) (io.Reader, error) { return &packBits{rest: data}, nil },
+var compressions = []int{
+	compressionNone,
+	compressionLZW,
+	compressionDeflate,
+	compressionOldDeflate,
+	compressionPackBits,
 }
 
-func inflate(data []byte) (io.Reader, error) { return zlib.NewReader(bytes.NewReader(data)) }
+// decompress returns the bytes of a block, which should have the given size.
+func (l *tiffLayout) decompress(data []byte, size int) (io.Reader, error) {
+	switch l.compression {
+	case compressionNone:
+		return bytes.NewReader(data), nil
+	case compressionPackBits:
+		return &packBits{rest: data}, nil
+	case compressionLZW:
+		if l.lzw == nil {
+			l.lzw = &lzwDecoder{}
+		}
+		block, err := l.lzw.decode(data, 2*size)
+		// Writers of the rarer kinds of sample may omit the end marker. A block that is too short is noticed later.
+		if !l.isBaseline() && (errors.Is(err, io.ErrUnexpectedEOF) || len(block) >= size) {
+			err = nil
+		}
+		return bytes.NewReader(block), err
+	}
+	if used, ok := l.inflater.(zlib.Resetter); ok {
+		return l.inflater, used.Reset(bytes.NewReader(data), nil)
+	}
+	var err error
+	l.inflater, err = zlib.NewReader(bytes.NewReader(data))
+	return l.inflater, err
+}
 
 // packBits is a reader that decodes PackBits run-length compression (TIFF 6.0, section 9).
 type packBits struct{ run, rest []byte }

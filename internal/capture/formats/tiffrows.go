@@ -1,6 +1,10 @@
 package formats
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+)
 
 // tiffRows converts the decompressed rows of a TIFF file's blocks to 8 bits.
 type tiffRows struct {
@@ -40,11 +44,24 @@ func (r *tiffRows) convert(out, row []byte, pixels int) {
 		}
 	case isDense && r.bits == 16 && r.predictor != predictorHorizontal:
 		lookUp16(out[:pixels*r.channels], row, r.order, r.table)
+	case isDense && r.bits == 32 && r.format == sampleFloat && r.predictor < predictorHorizontal:
+		r.convertFloats(out[:pixels*r.channels], row)
 	default:
 		r.unpack(row)
 		for c := range min(r.interleaved, r.channels) {
 			r.convertChannel(out[c:], r.words[c:], pixels)
 		}
+	}
+}
+
+func (r *tiffRows) convertFloats(out, row []byte) {
+	isBigEndian := r.order == binary.BigEndian
+	for i := range out {
+		word := binary.LittleEndian.Uint32(row[4*i : 4*i+4])
+		if isBigEndian {
+			word = bits.ReverseBytes32(word)
+		}
+		out[i] = r.levels.grey(float64(math.Float32frombits(word)))
 	}
 }
 
@@ -110,9 +127,7 @@ func unpackBits(words []uint64, row []byte, bits uint) {
 		words[3] = four >> ((64 - 4*bits) % 64)
 	}
 	for i := range words {
-		var window [4]byte
 		at := uint(i) * bits
-		copy(window[:], row[at/8:])
-		words[i] = uint64(binary.BigEndian.Uint32(window[:]) >> (32 - bits - at%8))
+		words[i] = uint64(wordAt(row, at/8) >> (32 - bits - at%8))
 	}
 }

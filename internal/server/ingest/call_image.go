@@ -116,14 +116,23 @@ func (s *InspectionService) convert(owner budgetOwner, file *inspection.Buffer) 
 		reserved = max(reserved, size)
 		return nil
 	}
+	var pooled *[]byte
+	allocate := func(size int) []byte {
+		pooled = s.callBuffers.Get(size)
+		return *pooled
+	}
 	release := func() {
+		if pooled != nil {
+			s.callBuffers.Put(pooled)
+		}
 		if reserved > 0 {
 			s.deps.Budget.release(owner, reserved)
 		}
 	}
 	var im inspection.Image
 	err := inspection.CatchPanic(func() (err error) {
-		im, err = formats.Read(file.Bytes(), formats.Options{MaxBytes: int64(s.cfg.MaxFrameBytes), Admit: admit})
+		o := formats.Options{MaxBytes: int64(s.cfg.MaxFrameBytes), Admit: admit, Allocate: allocate}
+		im, err = formats.Read(file.Bytes(), o)
 		return err
 	})
 	if err != nil || im.Format != inspection.FormatRaw {
@@ -131,7 +140,7 @@ func (s *InspectionService) convert(owner budgetOwner, file *inspection.Buffer) 
 		return inspection.Image{}, s.explainConversion(err)
 	}
 	if formats.KindOf(file.Bytes()) == formats.PNM { // The pixels of such a file share its memory.
-		im.Data = inspection.NewBuffer(nil, bytes.Clone(im.Data.Bytes()))
+		im.Data = inspection.NewBuffer(nil, append(allocate(im.Data.Len())[:0], im.Data.Bytes()...))
 	}
 	im.Data = inspection.NewBuffer(release, im.Data.Bytes())
 	return im, nil
