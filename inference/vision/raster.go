@@ -261,7 +261,10 @@ func (c Colour) Distance(d Colour) int {
 }
 
 // Luma returns the grey value.
-func (c Colour) Luma() int { return (lumaRed*c[0] + lumaGreen*c[1] + lumaBlue*c[2]) / 64 }
+func (c Colour) Luma() int { return Luma(c[0], c[1], c[2]) }
+
+// Luma is Colour.Luma for a loop over pixels, in which building a Colour would take most of the time.
+func Luma(red, green, blue int) int { return (lumaRed*red + lumaGreen*green + lumaBlue*blue) / 64 }
 
 // Tint returns the difference between two colours, ignoring brightness. It is their distance in RGB space after the
 // brighter colour has been dimmed to best match the darker colour.

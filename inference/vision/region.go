@@ -61,12 +61,24 @@ func (b Region) components(reach int) (all []Region) {
 		}
 	}
 	label := make([]int, len(b))
-	for i, r := range b {
-		if root(i) == i {
-			label[i] = len(all)
-			all = append(all, nil)
+	var sizes []int
+	for i := range b {
+		if first := root(i); first == i {
+			label[i] = len(sizes)
+			sizes = append(sizes, 0)
+		} else {
+			label[i] = label[first]
 		}
-		all[label[root(i)]] = append(all[label[root(i)]], r)
+		sizes[label[i]]++
+	}
+	runs := make(Region, len(b))
+	all = slices.Grow(all, len(sizes))
+	for _, size := range sizes {
+		all = append(all, runs[:0:size])
+		runs = runs[size:]
+	}
+	for i, r := range b {
+		all[label[i]] = append(all[label[i]], r)
 	}
 	return all
 }
@@ -82,6 +94,7 @@ func Paint[T any](pixels []T, w int, region Region, value T) {
 
 // Complement returns the pixels of the rectangle that are not in b. The rectangle must contain b.
 func (b Region) Complement(within image.Rectangle) (out Region) {
+	out = slices.Grow(out, len(b)+max(within.Dy(), 0))
 	for y := within.Min.Y; y < within.Max.Y; y++ {
 		x := within.Min.X
 		for ; len(b) > 0 && b[0].Y == y; b = b[1:] {

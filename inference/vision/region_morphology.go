@@ -1,7 +1,6 @@
 package vision
 
 import (
-	"cmp"
 	"image"
 	"math"
 	"slices"
@@ -9,8 +8,7 @@ import (
 
 // Union returns the pixels that are in any of the regions. The runs of the arguments may be in any order.
 func Union(regions ...Region) Region {
-	runs := slices.Concat(regions...)
-	slices.SortFunc(runs, func(a, b Run) int { return cmp.Or(a.Y-b.Y, a.X1-b.X1) })
+	runs := sortedRuns(regions)
 	out := runs[:0]
 	for _, r := range runs {
 		if last := len(out) - 1; last >= 0 && out[last].Y == r.Y && r.X1 <= out[last].X2 {
@@ -20,6 +18,45 @@ func Union(regions ...Region) Region {
 		}
 	}
 	return out
+}
+
+// sortedRuns returns the runs of all regions, ordered by row and then by column. It orders the rows by counting sort.
+func sortedRuns(regions []Region) Region {
+	top, bottom, count := math.MaxInt, math.MinInt, 0
+	for _, region := range regions {
+		count += len(region)
+		for _, r := range region {
+			top = min(top, r.Y)
+			bottom = max(bottom, r.Y)
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	next := make([]int, bottom-top+2) // next[y-top] is where the next run of row y belongs.
+	for _, region := range regions {
+		for _, r := range region {
+			next[r.Y-top+1]++
+		}
+	}
+	for i := 1; i < len(next); i++ {
+		next[i] += next[i-1]
+	}
+	runs := make(Region, count)
+	for _, region := range regions {
+		for _, r := range region {
+			runs[next[r.Y-top]] = r
+			next[r.Y-top]++
+		}
+	}
+	start := 0
+	for _, end := range next {
+		if end-start > 1 {
+			slices.SortFunc(runs[start:end], func(a, b Run) int { return a.X1 - b.X1 })
+		}
+		start = end
+	}
+	return runs
 }
 
 // from returns b without the runs that end before the pixel (x, y). It uses exponential search, because the wanted run
@@ -72,6 +109,7 @@ func (b Region) Difference(other Region) (out Region) {
 
 // Erode gives the same pixels as Bitmap.Erode, for a region within an image of the given size.
 func (b Region) Erode(radius float64, size image.Point) (out Region) {
+	out = slices.Grow(out, len(b))
 	rows := make([]Region, size.Y)
 	for y := range rows {
 		below := b.from(0, y+1)

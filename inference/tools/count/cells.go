@@ -1,6 +1,8 @@
 package count
 
 import (
+	"encoding/binary"
+
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -8,7 +10,7 @@ import (
 // sample returns the cells, in the frame's channel order. Each cell is the mean of n x n pixels, where n is 1 or 2.
 func (m *contrastMap) sample(frame *inspection.Pixels, n int) *vision.Raster {
 	cells := &vision.Raster{W: m.size.X, H: m.size.Y, Channels: 3, RGB: !frame.BGR}
-	cells.Pix = make([]byte, 3*cells.W*cells.H)
+	cells.Pix = m.memory.take(3 * cells.W * cells.H)
 	s := sampler{frame: frame, offsets: make([][4]int32, cells.W)}
 	pitch := 1 / float64(n)
 	for y := range cells.H {
@@ -124,17 +126,24 @@ func gatherGrey(row, pixels []byte, offsets [][4]int32) {
 }
 
 func gatherColour(row, pixels []byte, offsets [][4]int32) {
-	// spread puts each channel into 16 bits of a word, so that one addition sums all three.
-	spread := func(at int32) uint64 {
-		p := pixels[int(at) : int(at)+3]
-		return uint64(p[0]) | uint64(p[1])<<16 | uint64(p[2])<<32
-	}
+	// Each pixel is loaded as a word, whose first and third channel are then summed with one addition.
+	const outer, middle = 0xff00ff, 0xff00
 	for i := range offsets {
 		at := &offsets[i]
-		sum := spread(at[0]) + spread(at[1]) + spread(at[2]) + spread(at[3])
+		a, b, c, d := wordAt(pixels, at[0]), wordAt(pixels, at[1]), wordAt(pixels, at[2]), wordAt(pixels, at[3])
+		sum := a&outer + b&outer + c&outer + d&outer
 		cell := row[3*i : 3*i+3]
 		cell[0] = byte(sum >> 2)
-		cell[1] = byte(sum >> 18)
-		cell[2] = byte(sum >> 34)
+		cell[1] = byte((a&middle + b&middle + c&middle + d&middle) >> 10)
+		cell[2] = byte(sum >> 18)
 	}
+}
+
+// wordAt returns a pixel's three channels in the low bytes of a word.
+func wordAt(pixels []byte, offset int32) uint32 {
+	at := uint(uint32(offset))
+	if at+4 <= uint(len(pixels)) {
+		return binary.LittleEndian.Uint32(pixels[at : at+4])
+	}
+	return uint32(pixels[at]) | uint32(pixels[at+1])<<8 | uint32(pixels[at+2])<<16
 }

@@ -4,6 +4,7 @@ import (
 	"image"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
@@ -29,6 +30,39 @@ type contrastMap struct {
 	// either says by how much a cell exceeds or falls short of the background, in the colour channel in which it does so
 	// most.
 	either *image.Gray
+	memory *arena // memory holds the cells and the planes.
+}
+
+// arena hands out buffers, and gives the same ones to its next user. Allocating and clearing them for each frame would
+// also keep the garbage collector busy.
+type arena struct {
+	buffers [][]byte
+	used    int
+}
+
+var arenas = sync.Pool{New: func() any { return new(arena) }}
+
+// take returns a buffer that is not cleared.
+func (a *arena) take(size int) []byte {
+	if a.used == len(a.buffers) {
+		a.buffers = append(a.buffers, nil)
+	}
+	if cap(a.buffers[a.used]) < size {
+		a.buffers[a.used] = make([]byte, size)
+	}
+	a.used++
+	return a.buffers[a.used-1][:size]
+}
+
+// release lets another map use m's memory. It is optional, and m must not be used afterwards.
+func (m *contrastMap) release() {
+	m.memory.used = 0
+	arenas.Put(m.memory)
+}
+
+// newPlane returns an image with a pixel for each cell. The caller must write them all.
+func (m *contrastMap) newPlane() *image.Gray {
+	return &image.Gray{Pix: m.memory.take(m.size.X * m.size.Y), Stride: m.size.X, Rect: image.Rectangle{Max: m.size}}
 }
 
 // groundTile is the background of some cells, in the channel order of the cells.
@@ -42,6 +76,7 @@ func reducedRegion(crop inspection.Crop, step int) *contrastMap {
 	frame, pose := crop.Frame()
 	area := crop.Region().Rect()
 	m := &contrastMap{size: image.Pt(max(area.Dx()/step, 1), max(area.Dy()/step, 1))}
+	m.memory, _ = arenas.Get().(*arena)
 	scaleX := float64(area.Dx()) / float64(m.size.X)
 	scaleY := float64(area.Dy()) / float64(m.size.Y)
 	m.cellArea = scaleX * scaleY
@@ -115,7 +150,7 @@ func (m *contrastMap) contrastTable(ground uint8, object string) *contrastTable 
 
 // contrasts computes each cell's contrast in the colour channel in which it is highest.
 func (m *contrastMap) contrasts(object string) *image.Gray {
-	plane := image.NewGray(image.Rectangle{Max: m.size})
+	plane := m.newPlane()
 	var tables [math.MaxUint8 + 1]*contrastTable
 	tiles := m.tiles
 	for y := 0; y < m.size.Y; y += m.tileSide {
@@ -152,11 +187,15 @@ func highestOf(out, cells []uint8, first, second, third *[256]uint8) {
 // greyLevels returns the histogram of a sample of some cells.
 func (m *contrastMap) greyLevels(cells vision.Region) *vision.Histogram {
 	var h vision.Histogram
-	pyramid := vision.Pyramid{*m.cells}
+	red := 2
+	if m.cells.RGB {
+		red = 0
+	}
 	step := 1 + int(math.Sqrt(cells.Area()))/16 // A few thousand cells are enough.
 	for _, r := range cells {
 		for x := r.X1; x < r.X2; x += step {
-			h[pyramid.Colour(0, x, r.Y).Luma()]++
+			cell := m.cells.Pix[3*(r.Y*m.size.X+x):][:3]
+			h[vision.Luma(int(cell[red]), int(cell[1]), int(cell[2-red]))]++
 		}
 	}
 	return &h

@@ -68,5 +68,6 @@ func TestContrastMapFollowsItsDefinition(t *testing.T) {
 				t.Fatalf("trial %d: cell (%d, %d) and its contrasts are %v, want %v", trial, x, y, got, want)
 			}
 		}
+		m.release() // The next trial gets memory that is not cleared.
 	}
 }

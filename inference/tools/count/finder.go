@@ -130,6 +130,7 @@ func (f finder) Run(crop inspection.Crop) (any, error) {
 // inspect returns what stands out from a region's background, or a refusal if that is not the recipe's background.
 func (f finder) inspect(crop inspection.Crop) census {
 	m := f.contrastMap(crop)
+	defer m.release()
 	if !f.recognises(m, &m.background, usableLight) {
 		return census{refusal: backgroundChanged}
 	}
@@ -155,7 +156,7 @@ func (f finder) find(m *contrastMap) (found census) {
 	material := m.above(m.plane(f.object), f.minContrast)
 	solid, specks := solidBlobs(m, material, min(f.maxDust/m.cellArea, noiseCells))
 	found.specks = specks
-	smooth := boxFilter(m.either)
+	smooth := boxFilterInto(m.newPlane(), m.either)
 	border := m.border()
 	outline := m.outlineOf(solid)
 	var seen []vision.Region

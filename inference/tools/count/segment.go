@@ -179,8 +179,12 @@ func (c checker) thresholdFor(h *vision.Histogram) (threshold uint8, hasContrast
 
 // boxFilter blurs an image by averaging 3 x 3 pixels. At the borders, the outermost pixels are repeated.
 func boxFilter(grey *image.Gray) *image.Gray {
+	return boxFilterInto(image.NewGray(image.Rectangle{Max: grey.Rect.Size()}), grey)
+}
+
+// boxFilterInto is like boxFilter, but fills and returns `means`, which has the image's size and no padding.
+func boxFilterInto(means, grey *image.Gray) *image.Gray {
 	size := grey.Rect.Size()
-	means := image.NewGray(image.Rectangle{Max: size})
 	if means.Rect.Empty() {
 		return means
 	}
