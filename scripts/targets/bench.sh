@@ -26,6 +26,11 @@ choice_teach() { # Teaching, loading and proposals beside an earlier commit, and
   scripts/bench-teach.sh
 }
 
+choice_features() { # Every check, image format, read and export beside a baseline and an earlier commit (CASES=guards)
+  make -s setup
+  scripts/bench-features.sh
+}
+
 choice_catalogue() { # Memory and start with many taught products, grade fine, reduced images (CASES=standard); 30 minutes
   local cases
   IFS=, read -ra cases <<<"${CASES:-}"
