@@ -83,6 +83,7 @@ export const result = (
     localTime: '',
     expiry: '',
     attempt: 1,
+    fields: {},
   },
   image: {
     format: 'IMAGE_FORMAT_PNG',
@@ -105,6 +106,7 @@ export const result = (
   simulated: false,
   superseded: false,
   master: false,
+  fields: {},
   recorded: null,
   received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
   ...overrides,
@@ -168,6 +170,7 @@ export const part = (overrides: Partial<Part>): Part => ({
   retested: false,
   carrier: false,
   master: false,
+  fields: {},
   details: null,
   ...overrides,
 })
