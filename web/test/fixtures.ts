@@ -106,7 +106,6 @@ export const result = (
   simulated: false,
   superseded: false,
   master: false,
-  fields: {},
   recorded: null,
   received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
   ...overrides,
