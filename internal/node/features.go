@@ -43,6 +43,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		ResultImage: testset.NonWaitingReaderOf(images),
 		LocalImage:  testset.NonWaitingReaderOf(n.images),
 		Engine:      n.bindings.ForReplays(n.engine),
+		Variants:    variantRunner{n.engine, n},
 		Threads:     cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
 		Models:      n.models.Repository(),
 		Tap:         &n.liveFrames,
@@ -71,9 +72,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		},
 	})
 	trials := n.openEditor(images, sets)
-	n.catalog.SetGate(
-		release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels{n.models.Repository()}),
-	)
+	gateModels := gateModels{n.models.Repository(), variantRunner{n.engine, n}}
+	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels))
 	n.catalog.SetRejectNotes(learner.RejectNotes)
 	n.jobs.containments = containment.New(n.store, replays, n.plant, n.log)
 
@@ -82,6 +82,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		replays.Feature(),
 		addons.Feature(),
 		learner.Feature(),
+		n.newOptimizer(sets, learner).Feature(),
 		trials.Feature(),
 		draftservice.Feature(n.store, n.catalog),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/activity"
 	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/internal/optimize"
 	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -64,6 +65,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		replays.Feature(),
 		addon.New(addon.Deps{Plant: plant}).Feature(),
 		teach.New(teach.Deps{Models: noModels}).Feature(),
+		optimize.New(optimize.Deps{Catalog: noPlant{}, Models: noModels}).Feature(),
 		editor.New(editor.Deps{}).Feature(),
 		draftservice.Feature(st, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
@@ -96,6 +98,10 @@ type noVersions struct{ collection.Catalog }
 func (noVersions) Version(context.Context, string, string) (none draft.Version, _ error) {
 	return none, inspection.ErrUnknownRecipe
 }
+
+type noPlant struct{ optimize.Catalog }
+
+func (noPlant) Sync(context.Context) error { return nil }
 
 type noRecipes struct{ replay.Catalog }
 

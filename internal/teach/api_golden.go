@@ -96,6 +96,5 @@ func (s *Service) addWithGolden(
 	if err != nil {
 		return none, err
 	}
-	by.To = s.deps.Versions.NextVersion(by.Model)
-	return s.addVersion(ctx, by, files)
+	return s.AddNextVersion(ctx, by, files)
 }

@@ -32,6 +32,16 @@ func (s *Service) wasActive(ref inspection.ModelRef) bool {
 		func(a inspection.Activation) bool { return a.To == ref.Version || a.From == ref.Version })
 }
 
+// AddNextVersion stores files as a new version of the model by.Model, without activating that version.
+func (s *Service) AddNextVersion(
+	ctx context.Context,
+	by inspection.Activation,
+	files map[string][]byte,
+) (inspection.ModelRef, error) {
+	by.To = s.deps.Versions.NextVersion(by.Model)
+	return s.addVersion(ctx, by, files)
+}
+
 func (s *Service) addVersion(
 	ctx context.Context,
 	by inspection.Activation,

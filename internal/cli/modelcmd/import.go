@@ -363,7 +363,9 @@ func printImport(a *cli.App, result importResult) error {
 	assay := usage.ShellPath(a.Program)
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", assay, cli.Sanitize(usage.ShellPath(dir)))
 	fmt.Fprintf(a.Out, "  %s recipes release %s@%s --reason imported\n", assay, name, filepath.Base(dir))
-	_, err := fmt.Fprintln(a.Out, "If no recipe there names the model yet, write one, and use 'assay recipes apply'.")
+	fmt.Fprintln(a.Out, "If no recipe there names the model yet, write one, and use 'assay recipes apply'.")
+	_, err := fmt.Fprintf(a.Out, "\nOnce a recipe uses the model, this makes it faster on a CPU\n"+
+		"  %s models optimize %s --good DIR --bad DIR\n", assay, name)
 	return err
 }
 

@@ -63,6 +63,7 @@ func Command(a *cli.App) *cobra.Command {
 	cmd.AddCommand(
 		profileCommand(a),
 		importCommand(a),
+		optimizeCommand(a),
 		installCommand(a),
 		pushCommand(a),
 		activateCommand(a),

@@ -71,7 +71,8 @@ func (s Station) Warning() inspection.Problem {
 	if !isLine || s.State < NearLimit {
 		return inspection.Problem{}
 	}
-	const remedy = "; use a smaller model or fewer regions, give the recipe a longer budget, or add another node"
+	const remedy = "; make an imported model faster with 'assay models optimize NAME', " +
+		"use a smaller model or fewer regions, give the recipe a longer budget, or add another node"
 	warning := inspection.Problemf("STATION_NEAR_LIMIT",
 		"is near its limit: it runs %.0f parts a minute of about %.0f that can be judged in time, "+
 			"all stations use %.0f %% of the capacity, and its frames use %.0f %% of their budget"+remedy,

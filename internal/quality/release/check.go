@@ -179,7 +179,7 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 	if err := c.limitFalseCalls(ctx, e, own, items); err != nil {
 		return err
 	}
-	return c.confirmedDefects(ctx, own, items, e.Rule)
+	return c.confirmedDefects(ctx, e, own, items)
 }
 
 // requireValidLabels blocks a draft whose model has learned an image with a label that no longer holds. A replay cannot
@@ -427,6 +427,11 @@ func (c *check) findOrRun(
 		req.TestSet = set.Name
 		req.Only = only
 		r, err = c.replays.Run(ctx, req)
+		if r.GraphIsRejected() { // No node will use that graph, and the status will say so.
+			p := inspection.Problemf("GATE_VARIANT_UNUSED", "was not checked with %s: %s", req.Draft.Variant, r.Detail)
+			c.notes = append(c.notes, c.about(p.With("variant", req.Draft.Variant.Name)))
+			return replay.Replay{}, nil
+		}
 		if errors.Is(err, inspection.ErrRefused) {
 			p := inspection.Problemf("GATE_REPLAY_FAILED",
 				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)

@@ -30,6 +30,8 @@ type losses struct {
 	refused  lostImages
 	unjudged lostImages
 	missing  lostImages // missing lists the images that are no longer stored.
+	// earlierEscapes counts the defects that another graph of the same model passes, which are not in these lists.
+	earlierEscapes int
 }
 
 // lostImage is an image of a test set to which the gate objects.
@@ -164,12 +166,12 @@ func callsAt(im replay.ReplayImage, j *inspection.Judgement, b inspection.Box, a
 }
 
 // confirmedDefects blocks a draft that would miss a confirmed defect which the active recipe finds. It uses the
-// recipe's own test set, which is collected from dispositions. rule may be nil.
+// recipe's own test set, which is collected from dispositions.
 func (c *check) confirmedDefects(
 	ctx context.Context,
+	e draft.Effect,
 	own testset.Set,
 	items []inspection.TestItem,
-	rule *inspection.ReleaseRule,
 ) (err error) {
 	r := c.ownRead
 	if r.Report == nil {
@@ -180,28 +182,39 @@ func (c *check) confirmedDefects(
 			return err
 		}
 	}
+	l, err := c.lossesIn(ctx, r, items)
+	if err != nil {
+		return err
+	}
+	c.objectToLosses(l, r, e.Rule)
+	if own.Defective() == 0 {
+		return nil
+	}
+	return c.replayVariants(ctx, e, own, items, l)
+}
+
+// lossesIn classifies the defective images of report r.
+func (c *check) lossesIn(ctx context.Context, r replay.Replay, items []inspection.TestItem) (l losses, _ error) {
 	boxes := map[string][]inspection.Box{}
 	for _, it := range items {
 		boxes[it.ID] = it.KnownDefect().Marks
 	}
-	var l losses
 	for im, err := range c.replays.Images(ctx, r.ID) {
 		if err != nil {
-			return err
+			return l, err
 		}
 		if im.Truth == inspection.TruthDefective {
 			l.add(im, boxes[im.Item])
 		}
 	}
-	c.objectToLosses(l, r, rule)
-	return nil
+	return l, nil
 }
 
 // objectToLosses records the objections to the losses in report r, except for the images that the request accepts.
 func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.ReleaseRule) {
 	// The rule's limit is checked before any image is accepted, so that a consent cannot get a draft under the limit.
 	// A marked defect that is no longer found is an escape, even if something else still stops its image.
-	breaksRule := rule != nil && len(l.passed)+len(l.dropped) > rule.MaxEscapes
+	breaksRule := rule != nil && l.earlierEscapes+len(l.passed)+len(l.dropped) > rule.MaxEscapes
 	if !breaksRule {
 		c.recordAccepted(accept(c.release.Accept, &l.passed, &l.dropped))
 	}
@@ -211,6 +224,9 @@ func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.Relea
 	object := func(k kind, cause draft.ObjectionCause, p inspection.Problem, images lostImages, note string) {
 		if len(images) == 0 {
 			return
+		}
+		if v := r.Draft.Variant; v.Name != "" {
+			note += " with " + v.String()
 		}
 		end := fmt.Sprintf("%s, see 'assay replay show %s'", note, r.ID)
 		o := c.object(k, cause, evidence{r, len(images)}, p)

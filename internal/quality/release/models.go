@@ -6,6 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/quality/replay"
 )
 
 // Models answers the questions that need the manifests of a version's models.
@@ -20,6 +21,10 @@ type Models interface {
 		items []inspection.TestItem,
 		judged map[string]*inspection.Judgement,
 	) []tally.Row
+	// Variants returns the graphs among which the nodes choose for a model version. It is empty if there is no choice.
+	Variants(model inspection.ModelRef) []replay.Variant
+	// CanRun is documented on replay.Variants.
+	CanRun(v replay.Variant) (here, elsewhere bool)
 }
 
 // modelObjections returns the objections to the models that e brings which need no replay. A change

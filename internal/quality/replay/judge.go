@@ -111,7 +111,11 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 			s.baselineErr = err
 		}
 	}
-	if s.learned, err = LearnedBy(r.deps.Models, s.draft.Model, s.baseline.Model); err != nil {
+	s.learned, err = LearnedBy(r.deps.Models, s.draft.Model, s.baseline.Model)
+	if err == nil && req.Draft.Variant.Name != "" {
+		err = r.useVariant(ctx, s, req.Draft.Variant)
+	}
+	if err != nil {
 		s.free()
 		return nil, err
 	}

@@ -59,6 +59,7 @@ type task struct {
 	claims    atomic.Int32 // the number of image batches in progress
 	claimSize atomic.Int32
 	sides     atomic.Pointer[sides] // sides contains the two recipes being compared, or nil if they are not loaded.
+	rejection atomic.Pointer[rejection]
 
 	// The following fields track failed attempts to load the recipe under test. They need no lock: until loading
 	// succeeds, only one batch runs at a time. The runner reads the fields only between batches.
@@ -132,7 +133,7 @@ func (r *runner) dispatch(ctx context.Context) error {
 			r.tasks[p.ID] = t
 		}
 		r.startLeading(ctx, t, p)
-		for more := p.Claimable; more && r.mayClaim(t); {
+		for more := p.Claimable && !r.leavesToOthers(ctx, t, p); more && r.mayClaim(t); {
 			if more, err = r.claim(ctx, t, p.Done); err != nil {
 				return err
 			}
@@ -237,6 +238,10 @@ func (r *runner) giveUp(ctx context.Context, t *task, im *ClaimedImage) {
 func (r *runner) loadFailed(ctx context.Context, t *task, done int, err error) string {
 	if ctx.Err() != nil {
 		return ""
+	}
+	if errors.Is(err, errGraphRejected) {
+		t.rejection.Store(&rejection{err: err, at: time.Now(), done: done})
+		return err.Error()
 	}
 	err = fmt.Errorf("node %s cannot load it: %w", r.deps.Node, err)
 	if t.waitedSince.IsZero() || t.waitedAt != done {

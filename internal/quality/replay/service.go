@@ -55,7 +55,8 @@ type Deps struct {
 	// another node has.
 	LocalImage func(ctx context.Context, id inspection.ResultID) (inspection.Image, error)
 	Engine     inspection.Inspector // the local engine, not the cluster's router
-	Threads    int                  // the number of engine threads
+	Variants   Variants
+	Threads    int // the number of engine threads
 	Models     *models.Repository
 	// Tap supplies copies of this node's incoming frames, so that a change can be tested on them. It may be nil.
 	Tap *Tap

@@ -14,6 +14,8 @@ import (
 type Side struct {
 	Recipe inspection.RecipeRef `json:"recipe"` // Revision is 0 if the recipe exists only in a draft
 	Model  inspection.ModelRef  `json:"model"`  // the combined reference to all of the recipe's models
+	// Variant is zero unless the side must judge with one particular graph. Only a draft's side may set it.
+	Variant Variant `json:"variant,omitzero"`
 }
 
 // Key identifies the side by the digests of its recipe and model. It returns "" for the zero Side.
@@ -21,7 +23,11 @@ func (s Side) Key() string {
 	if s.Recipe.Digest == "" {
 		return ""
 	}
-	return s.Recipe.Digest + "/" + s.Model.Digest
+	key := s.Recipe.Digest + "/" + s.Model.Digest
+	if s.Variant.Name != "" {
+		key += "/" + s.Variant.Model.Label() + ":" + s.Variant.Name
+	}
+	return key
 }
 
 // Purpose identifies the feature that started a replay. It is empty if a user started the replay directly.
@@ -111,6 +117,10 @@ func (r Request) Recipe() string { return r.Draft.Recipe.Name }
 // 2026-11-22T08:00:00Z".
 func (r Request) Source() string {
 	switch {
+	case r.Draft.Variant.Name != "":
+		variant := r.Draft.Variant
+		r.Draft.Variant = Variant{}
+		return fmt.Sprintf("%s, with %s", r.Source(), variant)
 	case r.TestSet != "" && r.Only != "":
 		return fmt.Sprintf("the %s images of test set %s", r.Only, r.TestSet)
 	case r.TestSet != "":

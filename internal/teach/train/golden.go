@@ -98,24 +98,7 @@ func newGoldenSet(
 ) (*GoldenSet, error) {
 	out := &GoldenSet{Files: map[string][]byte{}}
 	for i, a := range answers {
-		p := models.GoldenImage{
-			Image:  inference.GoldenFile(inputImages[i].Name, inputImages[i].Image),
-			Expect: a.Expect,
-		}
-		out.Files[p.Image] = inputImages[i].Image
-		if r := inputImages[i].Reference; r != nil {
-			p.Reference = inference.GoldenFile(inputImages[i].Name+"-reference", r)
-			out.Files[p.Reference] = r
-		}
-		if a.Heatmap != nil {
-			p.Heatmap = models.GoldenHeatmap{
-				File: inference.GoldenFile(inputImages[i].Name+"-heatmap", a.Heatmap),
-				Low:  a.Low,
-				High: a.High,
-			}
-			out.Files[p.Heatmap.File] = a.Heatmap
-		}
-		set.Images = append(set.Images, p)
+		set.Images = append(set.Images, a.Image(inference.GoldenInput(inputImages[i]), out.Files))
 	}
 	out.Section = set.Text()
 	out.Manifest = slices.Concat([]byte(strings.TrimRight(string(manifest), "\n")+"\n\n"), []byte(out.Section))

@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/optimize/proof"
 	"github.com/assay-vision/assay/internal/scratch"
 	"github.com/assay-vision/assay/internal/teach/train"
 )
@@ -39,6 +40,10 @@ type request struct {
 	Config train.Config
 	Train  *TrainTask
 	Golden *GoldenTask // Golden is set instead of Train if the task is to record a model's self-test.
+	// Optimize is set instead of Train if the task is to optimise an imported model.
+	Optimize *proof.Task
+
+	onProgress func(Progress) // onProgress stays in the parent process, and may be nil.
 }
 
 // reply is a message from the child process to the parent. It asks for an image, asks for a threshold, reports
@@ -51,9 +56,11 @@ type reply struct {
 	Draft    *Draft
 	Progress *Progress // Progress is a progress update, which the parent process acknowledges by sending true.
 	Trained  Trained
-	Error    string
-	Invalid  bool // the error wraps inspection.ErrInvalid
-	NoRoom   bool // the error wraps scratch.ErrNoRoom
+	// Optimized is the report of request.Optimize, whose files travel in Trained.
+	Optimized proof.Report
+	Error     string
+	Invalid   bool // the error wraps inspection.ErrInvalid
+	NoRoom    bool // the error wraps scratch.ErrNoRoom
 }
 
 // imageMessage carries the image that the child process has requested in reply.Want.
@@ -69,7 +76,7 @@ type imageMessage struct {
 // Train trains a model version in a child process. The callback `choose` picks the threshold if t.AsksChooser is set,
 // and may otherwise be nil. The error wraps inspection.ErrInvalid if the images are unsuitable.
 func (r Runner) Train(ctx context.Context, t TrainTask, images Source, choose Chooser) (Trained, error) {
-	out, err := run(ctx, request{Config: r.Config, Train: &t}, images, choose)
+	out, err := run(ctx, request{Config: r.Config, Train: &t, onProgress: t.OnProgress}, images, choose)
 	return out.Trained, err
 }
 
@@ -140,8 +147,8 @@ func exchange(
 			return r, nil
 		}
 		if r.Progress != nil {
-			if req.Train.OnProgress != nil {
-				req.Train.OnProgress(*r.Progress)
+			if req.onProgress != nil {
+				req.onProgress(*r.Progress)
 			}
 			next = true
 			continue
@@ -232,9 +239,12 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		}
 	}
 	out := reply{Done: true}
-	if req.Golden != nil {
+	switch {
+	case req.Golden != nil:
 		out.Trained.Files, err = req.Golden.run(ctx, req.Config)
-	} else {
+	case req.Optimize != nil:
+		out.Optimized, out.Trained.Files, err = req.Optimize.Run(ctx, proofEnv(req.Config, images, progress))
+	default:
 		req.Train.OnProgress = progress
 		out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
 	}

@@ -64,7 +64,8 @@ export function CapacityWarning({ capacity }: Props) {
   if (!isTight(capacity)) return null
   return (
     <Note tone={isLate(capacity) ? 'bad' : 'warning'}>
-      <b>{isLate(capacity) ? text.isLate : text.isNearLimit}</b> {text.remedies}
+      <b>{isLate(capacity) ? text.isLate : text.isNearLimit}</b> {text.remedies}{' '}
+      <a href="#products?models">{text.optimize}</a>
     </Note>
   )
 }

@@ -18,6 +18,8 @@ import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo, modelLabels, saveDraft, selectorsOf } from './api.ts'
 import type { RecipeHistory, TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
+import { optimizeTexts } from './i18n/optimize.ts'
+import { OptimizeButton } from './Optimize.tsx'
 import { Button, Stamp, throughGate } from './parts.tsx'
 import { UploadDialog } from './UploadDialog.tsx'
 
@@ -194,14 +196,17 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
     </button>
   )
   const stamp = ({ added }: Model) => added && <Stamp by={added.author} at={added.time} />
-  const { task, inputs, labels } = versions.find((it) => it.active) ?? versions[0]
+  const { ref: current, task, inputs, labels } = versions.find((it) => it.active) ?? versions[0]
   const facts = [task, inputs[0] && `${inputs[0].width} × ${inputs[0].height} px`]
   facts.push(text.classes(labels.length))
   const userNames = users.map((it) => it.name).join(', ')
   if (recipes) facts.push(userNames ? text.usedBy(userNames) : text.unused)
   const ChangeDialog = change && dialogs[change.action]
+  const optimize = user.canChange && follower && (
+    <OptimizeButton model={current} product={follower.name} by={user.by} />
+  )
   return (
-    <Card title={name}>
+    <Card title={name} actions={optimize}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
       {recipe && !follower && <p>{text.pinned}</p>}
       <Table
@@ -230,6 +235,7 @@ export function Models(props: Props) {
   const { recipe, user, params } = props
   const { t } = useApp()
   const { models: text, tabs, upload } = useTexts(texts)
+  const { afterUpload } = useTexts(optimizeTexts)
   const list = useResource(apiURL('/v1/models'))
   const [uploaded, setUploaded] = useState<ModelRef>()
   const used = recipe && selectorsOf(recipe.active).map(modelOf)
@@ -273,6 +279,7 @@ export function Models(props: Props) {
       {uploaded && (
         <Note tone="good">
           <p role="status">{upload.done(formatModels(uploaded, t))}</p>
+          <p>{afterUpload}</p>
         </Note>
       )}
       <Loaded from={list}>{cards}</Loaded>

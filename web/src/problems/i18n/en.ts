@@ -2,13 +2,23 @@ import { containments } from './containments.en.ts'
 import { guards } from './guards.en.ts'
 import { keys } from './keys.en.ts'
 import { objections } from './objections.en.ts'
+import { optimization } from './optimization.en.ts'
 import { reasons } from './reasons.en.ts'
 import { refusals } from './refusals.en.ts'
 import { teaching } from './teaching.en.ts'
 import { warnings } from './warnings.en.ts'
 
 export const en = {
-  sentences: { warnings, objections, reasons, guards, refusals, teaching, containments },
+  sentences: {
+    warnings,
+    objections,
+    reasons,
+    guards,
+    refusals,
+    teaching,
+    optimization,
+    containments,
+  },
   keys,
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,

@@ -24,6 +24,10 @@ export const objections = {
   GATE_NOT_JUDGED: (p: Params) =>
     `The replay could not judge ${count(p.count, 'image')} in “${p.test_set}”. Run it again.`,
   GATE_REPLAY_FAILED: 'A replay that the gate needs has failed. Run it again.',
+  GATE_VARIANT_UNTRIED: (p: Params) =>
+    `No running node can run the model’s graph ${p.variant}, so it cannot be tested on the confirmed defects. Start a node with OpenVINO that can run it.`,
+  GATE_VARIANT_UNUSED: (p: Params) =>
+    `The model’s graph ${p.variant} was not tested, because the nodes do not accept it and will not use it.`,
   GATE_PASSES_DEFECTS: (p: Params) =>
     `It would miss ${count(p.count, 'bad image')} that the active version finds.`,
   GATE_CALLS_ELSEWHERE: (p: Params) =>

@@ -17,6 +17,10 @@ export const objections: typeof en = {
   GATE_NO_GOOD_IMAGES: '发布规则要求有未用于示教的良品图像。请在“图像”中添加。',
   GATE_NOT_JUDGED: (p) => `回放未能判定“${p.test_set}”中的 ${p.count} 张图像。请重新运行。`,
   GATE_REPLAY_FAILED: '发布所需的回放失败。请重新运行。',
+  GATE_VARIANT_UNTRIED: (p) =>
+    `没有任何运行中的节点能运行模型的计算图 ${p.variant}，因此无法用已确认的缺陷测试它。请启动一个装有 OpenVINO 且能运行它的节点。`,
+  GATE_VARIANT_UNUSED: (p) =>
+    `模型的计算图 ${p.variant} 未经测试，因为节点不接受它，也不会使用它。`,
   GATE_PASSES_DEFECTS: (p) => `它会漏检 ${p.count} 张不良图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_OTHER_REASON: (p) =>

@@ -3,13 +3,23 @@ import { containments } from './containments.zh.ts'
 import { guards } from './guards.zh.ts'
 import { keys } from './keys.zh.ts'
 import { objections } from './objections.zh.ts'
+import { optimization } from './optimization.zh.ts'
 import { reasons } from './reasons.zh.ts'
 import { refusals } from './refusals.zh.ts'
 import { teaching } from './teaching.zh.ts'
 import { warnings } from './warnings.zh.ts'
 
 export const zh: typeof en = {
-  sentences: { warnings, objections, reasons, guards, refusals, teaching, containments },
+  sentences: {
+    warnings,
+    objections,
+    reasons,
+    guards,
+    refusals,
+    teaching,
+    optimization,
+    containments,
+  },
   keys,
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,

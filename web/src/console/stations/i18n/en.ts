@@ -48,6 +48,7 @@ export const en = {
     isLate: 'Some images were not inspected in time, so their parts did not pass.',
     remedies:
       'Use a smaller model or fewer checks, give the product a longer time budget, or add another computer.',
+    optimize: 'Make an uploaded model faster',
     basis: (images: number, late: number) =>
       `Based on ${count(images, 'recent image')}, with ${late} late.`,
     meaning:

@@ -44,6 +44,7 @@ export const zh: typeof en = {
     isNearLimit: '检测结果可能即将超时。',
     isLate: '部分图像未能按时检测，相应工件未被放行。',
     remedies: '请改用更小的模型或减少检查项，延长产品的时限，或增加一台计算机。',
+    optimize: '为上传的模型提速',
     basis: (images, late) => `依据最近 ${images} 张图像，其中 ${late} 张超时。`,
     meaning: '可达速度是 99 % 按时完成的估计值，前提是工件均匀到达且其他工位速度不变。',
   },

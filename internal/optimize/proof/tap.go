@@ -1,0 +1,90 @@
+package proof
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/plan"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// tap is a runtime that shows each run of one model to an observer, and times it. It needs no lock, because the engine
+// has one worker, and judges one image at a time.
+type tap struct {
+	inference.Runtime
+	model   inspection.ModelRef
+	observe func(run) error // observe may be nil.
+	// isOn is false while the engine warms a model up, because those runs see no image.
+	isOn  bool
+	times []time.Duration
+}
+
+// run contains the tensors of one batch. They are valid only until the observer returns.
+type run struct {
+	inputs  [][]byte
+	outputs []decode.Output
+	size    int
+}
+
+func (t *tap) reset() {
+	t.observe = nil
+	t.times = nil
+}
+
+// medianTime returns the CPU time for one input, and resets the tap. The wall clock would mostly show how long this
+// process of low priority has waited for the line.
+func (t *tap) medianTime() time.Duration {
+	defer t.reset()
+	if len(t.times) == 0 {
+		return 0
+	}
+	slices.Sort(t.times)
+	return t.times[len(t.times)/2]
+}
+
+// Open implements inference.Runtime.
+func (t *tap) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+	s, err := t.Runtime.Open(ctx, m, o)
+	if err != nil || m.Ref.Name != t.model.Name {
+		return s, err
+	}
+	return &tappedSession{Session: s, tap: t}, nil
+}
+
+type tappedSession struct {
+	inference.Session
+	tap *tap
+}
+
+// Lease implements inference.Session.
+func (s *tappedSession) Lease(size int) (inference.Batch, error) {
+	b, err := s.Session.Lease(size)
+	if err != nil {
+		return nil, err
+	}
+	return &tappedBatch{Batch: b, tap: s.tap, size: size}, nil
+}
+
+type tappedBatch struct {
+	inference.Batch
+	tap  *tap
+	size int
+}
+
+// Run implements inference.Batch.
+func (b *tappedBatch) Run() ([]decode.Output, error) {
+	start := plan.ProcessCPUTime()
+	outputs, err := b.Batch.Run()
+	if err != nil || !b.tap.isOn {
+		return outputs, err
+	}
+	b.tap.times = append(b.tap.times, (plan.ProcessCPUTime()-start)/time.Duration(b.size))
+	if b.tap.observe != nil {
+		err = b.tap.observe(run{inputs: b.Inputs(), outputs: outputs, size: b.size})
+	}
+	return outputs, err
+}

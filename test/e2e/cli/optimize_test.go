@@ -1,0 +1,83 @@
+package cli_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/optimize/optimizetest"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/teach/train"
+	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
+)
+
+// spotNode returns a node that is not started. Its recipes "fine" and "coarse" use the models of the same names.
+func spotNode(t *testing.T, name, openVINO string) *testutil.Node {
+	t.Helper()
+	n := testutil.NewEmptyChildNode(t, "node.name="+name, "models.dir="+t.TempDir())
+	n.Env = append(n.Env, "ASSAY_OPENVINO_LIB="+openVINO)
+	for model, step := range map[string]float32{"fine": optimizetest.Fine, "coarse": optimizetest.Coarse} {
+		testutil.NoError(
+			t,
+			train.WriteFiles(filepath.Join(n.Config.Models.Dir, model, "1"), optimizetest.Model(t, step)),
+		)
+		n.WriteRecipe(
+			model+".yaml",
+			fmt.Sprintf("{name: %s, model: %[1]s, budget: 1m, classes: {spot: {reject_at: 0.5}}}", model),
+		)
+	}
+	return n
+}
+
+// spotFolder returns a folder with 30 good images, and 21 bad ones of which one is faint.
+func spotFolder(t *testing.T) string {
+	t.Helper()
+	files := map[string][]byte{"bad/faint.png": optimizetest.Image(t, optimizetest.Faint, 0)}
+	for i := range 30 {
+		files[fmt.Sprintf("good/%d.png", i)] = optimizetest.Image(t, optimizetest.Clean, i)
+		files[fmt.Sprintf("bad/%d.png", i%20)] = optimizetest.Image(t, optimizetest.Strong, i)
+	}
+	dir := t.TempDir()
+	testutil.NoError(t, train.WriteFiles(dir, files))
+	return dir
+}
+
+func TestOptimizedVersionIsProvenAndReplayedWhereItCanRun(t *testing.T) {
+	t.Parallel()
+	testenv.Need(t, testenv.LacksOpenVINO())
+	db := pgtest.Database(t)
+	with := spotNode(t, "with", testenv.OpenVINO())
+	with.UseDatabase(db)
+	with.ListenCluster()
+	with.Start().WaitReady()
+	without := spotNode(t, "without", os.DevNull)
+	without.UseDatabase(db)
+	without.ListenCluster(with.ClusterAddr())
+	without.Start().WaitReady()
+	images := spotFolder(t)
+	wantOutput := func(n *testutil.Node, want string, args ...string) string {
+		t.Helper()
+		stdout, stderr, _ := n.Assay(args...)
+		if !regexp.MustCompile(want).MatchString(stdout + stderr) {
+			t.Fatalf("assay %s printed:\n%s%s\nwant %s", strings.Join(args, " "), stdout, stderr, want)
+		}
+		return stdout
+	}
+
+	wantOutput(without, "assayd runtime install openvino", "models", "optimize", "fine", images)
+	wantOutput(with, "at least 10 bad and 20 good", "models", "optimize", "fine")
+	wantOutput(with, `int8 is dropped: it loses a defect under recipe coarse \(.*faint.png`,
+		"models", "optimize", "coarse", images)
+
+	with.MustAssay("collection", "add", "fine", images)
+	report := wantOutput(with, "kept as openvino-int8", "models", "optimize", "fine")
+	wantOutput(without, `fine@1 +yes`, "models")
+	draft := regexp.MustCompile(`release ([0-9a-f]{12})`).FindStringSubmatch(report)[1]
+	without.MustAssay("recipes", "release", draft, "--reason", "faster")
+	wantOutput(without, `with graph openvino-int8 of model fine@2`, "audit", "--action", "replay.start", "--json")
+	wantOutput(without, `fine@2 +yes +ready`, "models")
+}
