@@ -17,15 +17,30 @@ import (
 	"github.com/assay-vision/assay/internal/cli/childnode"
 )
 
+// These two settings choose OpenVINO instead of ONNX Runtime, and the float graph instead of the workload's peerGraph.
+const (
+	openVINOSetting = " RUNTIME=openvino"
+	floatSetting    = " GRAPH=float"
+)
+
 // mosecSettings returns the mosec configurations to try. Each is a list of environment variables for peers/model.py.
-// The first configuration runs one worker process per core.
-func mosecSettings(w *peerWorkload) []string {
+// They cover both runtimes, each in its default precision. `quick` tries each only with one worker process per core.
+func mosecSettings(w *peerWorkload, quick bool) []string {
 	perCore := fmt.Sprint("WORKERS=", cores())
-	settings := []string{perCore, fmt.Sprint("WORKERS=", cores()+1)}
+	allThreads := fmt.Sprint("WORKERS=1 THREADS=", cores())
+	settings := []string{perCore, perCore + openVINOSetting}
+	if w.peerGraph != "" { // OpenVINO cannot read every int8 graph, and may be faster in bfloat16.
+		settings = append(settings, perCore+openVINOSetting+floatSetting)
+	}
+	if quick {
+		return settings
+	}
+	oneMore := fmt.Sprint("WORKERS=", cores()+1)
+	settings = append(settings, oneMore, oneMore+openVINOSetting)
 	if slices.Max(w.manifest.BatchSizes) > 1 {
 		settings = append(settings, perCore+" BATCH=4", perCore+" BATCH=8")
 	}
-	return append(settings, fmt.Sprint("WORKERS=1 THREADS=", cores()))
+	return append(settings, allThreads, allThreads+openVINOSetting)
 }
 
 // lastError returns the last line in the log file that contains the word "error".
@@ -60,6 +75,9 @@ func startMosec(ctx context.Context, w *peerWorkload, variant, setting string, w
 	text, err := json.Marshal(spec)
 	if err != nil {
 		return nil, err
+	}
+	if strings.Contains(setting, floatSetting) {
+		variant = ""
 	}
 	env := append(strings.Fields(setting), "SPEC="+string(text), "MODEL="+w.graphFile(variant))
 	s, err := launchMosec(ctx, w, env)

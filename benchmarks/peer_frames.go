@@ -133,6 +133,11 @@ func drawCover(number int, defect parts.Defect) (image.Image, error) {
 
 // drawPhoto enlarges a JPEG file into a simulated 5-megapixel colour photograph.
 func drawPhoto(file string, seed int) (image.Image, error) {
+	return drawPhotoAt(image.Pt(largeWidth, largeHeight), file, seed)
+}
+
+// drawPhotoAt is like drawPhoto for a sensor of the given size in px.
+func drawPhotoAt(sensor image.Point, file string, seed int) (image.Image, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -144,17 +149,27 @@ func drawPhoto(file string, seed int) (image.Image, error) {
 	}
 	chroma := image.Rectangle{Max: scene.Rect.Max.Div(2)}
 	return &image.YCbCr{
-		Y: photograph(&image.Gray{
+		Y: photographAt(sensor, &image.Gray{
 			Pix:    scene.Y,
 			Stride: scene.YStride,
 			Rect:   scene.Rect,
 		}, 2, seed).Pix,
-		Cb:             photograph(&image.Gray{Pix: scene.Cb, Stride: scene.CStride, Rect: chroma}, 0, seed+1000).Pix,
-		Cr:             photograph(&image.Gray{Pix: scene.Cr, Stride: scene.CStride, Rect: chroma}, 0, seed+2000).Pix,
-		YStride:        largeWidth,
-		CStride:        largeWidth,
+		Cb: photographAt(
+			sensor,
+			&image.Gray{Pix: scene.Cb, Stride: scene.CStride, Rect: chroma},
+			0,
+			seed+1000,
+		).Pix,
+		Cr: photographAt(
+			sensor,
+			&image.Gray{Pix: scene.Cr, Stride: scene.CStride, Rect: chroma},
+			0,
+			seed+2000,
+		).Pix,
+		YStride:        sensor.X,
+		CStride:        sensor.X,
 		SubsampleRatio: image.YCbCrSubsampleRatio444,
-		Rect:           image.Rect(0, 0, largeWidth, largeHeight),
+		Rect:           image.Rectangle{Max: sensor},
 	}, nil
 }
 

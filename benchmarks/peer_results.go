@@ -19,6 +19,7 @@ import (
 const (
 	ourColumn       = "ours"
 	keepsNoneColumn = "ours, keeping no passed frame"
+	bfloat16Column  = "ours with bfloat16 alone"
 	beforeColumn    = "before"
 	mosecColumn     = "mosec"
 	ourGraphColumn  = "mosec with our graph"
@@ -93,6 +94,9 @@ type PeerRow struct {
 	KeepingBar float64 `json:"keeping_bar,omitempty"`
 	// OverheadBar is the highest acceptable ratio of a node's CPU time outside the network to that of the earlier commit.
 	OverheadBar float64 `json:"overhead_bar,omitempty"`
+	// BeforeBar is the lowest acceptable value of Assay's throughput divided by that of the earlier commit, where that
+	// must be more than just no slower.
+	BeforeBar float64 `json:"before_bar,omitempty"`
 	// Guard is the lowest acceptable value of Assay's throughput divided by mosec's.
 	Guard   float64      `json:"guard,omitempty"`
 	State   PeerState    `json:"state"`
@@ -126,6 +130,12 @@ func (r *PeerRow) overhead() Row {
 	return ratioRow(r.Name, "", bar, r.column(ourColumn).Overhead, r.column(beforeColumn).Overhead, shareFloor)
 }
 
+// bfloat16 compares a node that has only the variant in bfloat16 with mosec.
+func (r *PeerRow) bfloat16() Row {
+	ours := r.column(bfloat16Column).Rates
+	return ratioRow(r.Name, "", Bar{Guard: bfloat16Bar}, ours, r.column(mosecColumn).Rates, shareFloor)
+}
+
 // judge sets r.State by comparing the results with their limits. The argument err is the error from running the
 // workload, if any.
 func (r *PeerRow) judge(err error) {
@@ -140,14 +150,14 @@ func (r *PeerRow) judge(err error) {
 		ours := r.column(ourColumn).Rates
 		return ratioRow(r.Name, column, Bar{Guard: limit}, ours, r.column(column).Rates, shareFloor).State
 	}
-	before := guard(beforeColumn, 1-tolerance)
+	before := guard(beforeColumn, max(r.BeforeBar, 1-tolerance))
 	switch {
 	case errors.As(err, &notMeasuredError{}):
 		r.State = PeerNotMeasured
 	case err != nil:
 		r.State = PeerFailed
 	case before == Worse, guard(mosecColumn, r.Guard) == Worse, guard(keepsNoneColumn, r.KeepingBar) == Worse,
-		r.overhead().State == Worse:
+		r.overhead().State == Worse, r.bfloat16().State == Worse:
 		r.State = PeerWorse
 	case r.overhead().State == GoalMissed:
 		r.State = PeerMissed
@@ -343,6 +353,7 @@ func (r *PeerResults) Err() error {
 }
 
 const peerMethod = `- the same for all: the frames, ONNX Runtime's version, scaled decoding, and the client on the same cores
+- mosec tries ONNX Runtime and OpenVINO, each in its default precision, and runs the faster one
 - each answer is checked against ONNX Runtime alone, and only right ones count
 - against ours: it writes each verdict to disk before it answers, checksums each image, and keeps some; the peers write nothing
 - for ours: it speaks gRPC to a client of this project, the peers HTTP to Go's; a peer cannot take frames in shared memory
@@ -381,6 +392,23 @@ func (r *PeerResults) Report(w io.Writer) {
 				o.Figure,
 				o.Interval,
 				o.Guard,
+			)
+		}
+		if b := row.bfloat16(); b.N > 0 {
+			fmt.Fprintf(
+				w,
+				"\n%s: with bfloat16 alone, the ratio is %.2f; the guard is %s.\n",
+				row.Name,
+				b.Figure,
+				b.Guard,
+			)
+		}
+		if row.BeforeBar > 0 {
+			fmt.Fprintf(
+				w,
+				"\n%s: the guard over before is %.1f, because this processor has VNNI.\n",
+				row.Name,
+				row.BeforeBar,
 			)
 		}
 		if row.Problem != "" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/models"
 )
 
 // PeersConfig configures the comparison with mosec, the fastest alternative inference server that we tried.
@@ -43,7 +44,7 @@ type PeersConfig struct {
 	// Deadlines enables two extra measurements with small JPEG images: how many frames are answered on time, and how
 	// fast a node is when it does not store results.
 	Deadlines bool
-	// Quick skips the search for mosec's fastest configuration, and uses the first in the list.
+	// Quick skips the search for mosec's fastest configuration, and only compares its two runtimes.
 	Quick    bool
 	Progress io.Writer // receives progress messages
 }
@@ -91,6 +92,7 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 			Goal:        row.goal,
 			Guard:       row.guard,
 			KeepingBar:  row.keepingBar,
+			BeforeBar:   row.beforeBar,
 			OverheadBar: row.overheadBar,
 		}
 		err := compare(ctx, c, row, &result)
@@ -193,12 +195,15 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.work.keepingBar > 0 && r.Python != "" {
 		err = startKeeping(keepsNoneColumn, r.Program, "none")
 	}
+	if r.work.bfloat16Models != "" && err == nil {
+		_, err = r.startNode(ctx, bfloat16Column, nodeConfig{program: r.Program, models: r.work.bfloat16Models})
+	}
 	if r.Before == "" || err != nil {
 		return err
 	}
 	work, err := r.work.forBefore(ctx)
 	if err == nil {
-		_, err = r.startNodeOn(ctx, work, beforeColumn, nodeConfig{program: r.Before})
+		_, err = r.startNodeOn(ctx, work, beforeColumn, nodeConfig{program: r.Before, models: r.work.floatModels})
 	}
 	return err
 }
@@ -214,7 +219,7 @@ func (r *comparison) startNodeOn(
 ) (*nodeTarget, error) {
 	config.dir = filepath.Join(r.work.dir, fmt.Sprint("node", len(r.all)))
 	config.recipes = cmp.Or(config.recipes, work.recipes())
-	config.models = work.models()
+	config.models = cmp.Or(config.models, work.models())
 	config.benchmarkID = func() string { return r.work.name }
 	if work.overheadBar > 0 {
 		config.overrides = append(config.overrides, "listen.pprof=true")
@@ -252,7 +257,11 @@ func (r *comparison) startPeers(ctx context.Context) error {
 	}
 	s.Memory = memoryOf(s.pids())
 	if r.work.hasOptimisedGraph() {
-		r.startAgain(ctx, ourGraphColumn, optimisedVariant, s.Setting)
+		setting := strings.ReplaceAll(s.Setting, openVINOSetting, "") // An int8 graph is made for one runtime.
+		if v, _ := r.work.manifest.Variant(optimisedVariant); v.Runtime == models.OpenVINO {
+			setting += openVINOSetting
+		}
+		r.startAgain(ctx, ourGraphColumn, optimisedVariant, setting)
 	}
 	if r.work.hasCostlyFilter() {
 		r.startAgain(ctx, shortcutColumn, r.work.peerGraph, s.Setting+" SHORTCUT=1")
@@ -289,10 +298,7 @@ const (
 // tunePeer tries each configuration of mosec, a model server that Assay is compared with. It leaves the fastest one
 // running in s, and stops the rest.
 func (r *comparison) tunePeer(ctx context.Context, s *contender) error {
-	settings := mosecSettings(r.work)
-	if r.Quick {
-		settings = settings[:1]
-	}
+	settings := mosecSettings(r.work, r.Quick)
 	var trials []*trial
 	var failures error
 	defer func() {

@@ -44,6 +44,7 @@ type peerCase struct {
 	locates bool
 	// overheadBar is as in PeerRow. Zero skips the measurement.
 	overheadBar float64
+	beforeBar   float64 // beforeBar is as in PeerRow.
 }
 
 // peerCases returns the workloads on which Assay is compared with mosec.
@@ -121,6 +122,8 @@ func peerCases() []peerCase {
 			format:  inspection.FormatJPEG,
 			small:   true,
 		},
+		ownModelCase("resnet50-jpeg", "ResNet-50 with its int8 variant, 640 px JPEG", resNet50Manifest, resNet50),
+		ownModelCase("yolov8n-jpeg", "YOLOv8n's shape with its int8 variant, 640 px JPEG", yolov8nManifest, yolov8n),
 	}
 }
 
@@ -137,6 +140,9 @@ type peerWorkload struct {
 	keeps  string // keeps describes which images the recipe saves, for the report.
 	// peerGraph names the variant of the model that mosec runs. Empty means the default, model.onnx.
 	peerGraph string
+	// floatModels is the folder with a plant's own model as it was imported, and bfloat16Models the folder in which that
+	// model has only the variant in bfloat16. Each is empty if there is no such folder.
+	floatModels, bfloat16Models string
 
 	manifest  models.Manifest
 	reference reference
@@ -405,7 +411,8 @@ func (w *peerWorkload) peerSpec() (map[string]any, error) {
 	in := w.manifest.Inputs[0]
 	out := w.manifest.Output
 	centred := in.Resize == models.Letterbox && in.Anchor != models.TopLeft
-	if in.Scale != 1 || slices.Max(in.Mean) != 0 || slices.Max(in.Std) != 1 || centred {
+	if in.Scale != 1 && in.Resize == models.Letterbox || slices.Max(in.Mean) != 0 || slices.Max(in.Std) != 1 ||
+		centred {
 		return nil, fmt.Errorf("peers/model.py neither normalises nor centres, as %s needs: add that there", w.model)
 	}
 	role := map[models.Task]string{
@@ -425,6 +432,7 @@ func (w *peerWorkload) peerSpec() (map[string]any, error) {
 		"width":         in.Width,
 		"height":        in.Height,
 		"letterbox":     in.Resize == models.Letterbox,
+		"scale":         in.Scale,
 		"pad":           in.Pad,
 		"interpolation": in.Interpolation,
 		"output":        out.Tensors[role],

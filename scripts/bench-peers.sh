@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Measures a node beside mosec on nine workloads (benchmarks/peer_workloads.go), prints the tables and keeps the results
+# Measures a node beside mosec on eleven workloads (benchmarks/peer_workloads.go), prints the tables and keeps the results
 # in build/bench. It exits with 1 if a guard is broken. See bench-common.sh for BENCH_BEFORE and BENCH_MOSEC.
 # A run takes over 20 minutes, and the machine must have nothing else to do.
 #
 #   CASES=taught-raw,steel-jpeg     only these workloads
-#   BENCH_QUICK=1                   one round, and mosec's first setting: that it works, not how fast it is
+#   BENCH_QUICK=1                   one round, and one setting for each of mosec's runtimes: that it works, not how fast it is
 #   BENCH_DEADLINES=1               on steel-jpeg, also deadlines and a node that does not record
 #   BENCH_ROUNDS=16  BENCH_UNIT=2s  rounds, length of one turn
 #   BENCH_OUT=benchmarks/results    where a run that is to be committed goes
@@ -26,5 +26,7 @@ fi
 
 [[ ! ${CASES:-fine} =~ fine|loose ]] || scripts/fine.sh --optional build/bench/fine
 
+scripts/openvino.sh
+export ASSAY_OPENVINO_LIB=${ASSAY_OPENVINO_LIB:-$ASSAY_TEST_OPENVINO_LIB}
 export INSPECTION_DATA=${INSPECTION_DATA:-../shared/data}
 ${BENCH_CALM:-} build/bench/peers "${common[@]}" "${options[@]}" -mosec "$mosec"

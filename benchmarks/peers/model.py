@@ -4,11 +4,14 @@ An answer is a flat list with six numbers for each candidate: class, score, x1, 
 
 SPEC describes the model and its frames (peerSpec in ../peer_workloads.go). The other variables are what a trial varies:
 WORKERS processes with THREADS threads each, and batches of up to BATCH images that wait for WAIT_MS.
+RUNTIME=openvino runs the model in OpenVINO, which computes in bfloat16 wherever the processor has that.
 SHORTCUT replaces the model's area filter by a much cheaper approximation, which moves the scores a little.
 """
 
 import json
 import os
+import sys
+from collections.abc import Callable
 from types import SimpleNamespace
 
 import cv2
@@ -70,26 +73,56 @@ def halve(image):
     return cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
 
 
+Run = Callable[[list[str], np.ndarray], list[np.ndarray]]
+
+
+def open_onnxruntime(model: str) -> Run:
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = THREADS
+    options.inter_op_num_threads = 1
+    session = onnxruntime.InferenceSession(model, options, providers=["CPUExecutionProvider"])
+    return lambda outputs, tensor: session.run(outputs, {SPEC.input: tensor})
+
+
+def open_openvino(model: str) -> Run:
+    """The batch is fixed, because a dynamic input is slower. Pinning would put all workers on the first core."""
+    sys.modules["openvino.tools.ovc"] = None  # The package would otherwise load its converter, which has telemetry.
+    import openvino
+
+    core = openvino.Core()
+    graph = core.read_model(model)
+    graph.reshape({SPEC.input: list(input_shape())})
+    options = {"INFERENCE_NUM_THREADS": THREADS, "ENABLE_CPU_PINNING": False}
+    request = core.compile_model(graph, "CPU", options).create_infer_request()
+
+    def run(outputs: list[str], tensor: np.ndarray) -> list[np.ndarray]:
+        results = request.infer([tensor], share_inputs=True, share_outputs=True)
+        return [results[name] for name in outputs]
+
+    return run
+
+
+def input_shape() -> tuple[int, ...]:
+    channels = 1 if SPEC.color == "gray" else 3
+    size = (SPEC.height, SPEC.width)
+    return (BATCH, *size, channels) if SPEC.layout == "NHWC" else (BATCH, channels, *size)
+
+
 class Network:
     """A session with an input tensor that is allocated, and padded, once."""
 
     def __init__(self):
-        options = onnxruntime.SessionOptions()
-        options.intra_op_num_threads = THREADS
-        options.inter_op_num_threads = 1
-        self.session = onnxruntime.InferenceSession(os.environ["MODEL"], options, providers=["CPUExecutionProvider"])
-        channels = 1 if SPEC.color == "gray" else 3
-        size = (SPEC.height, SPEC.width)
-        shape = (*size, channels) if SPEC.layout == "NHWC" else (channels, *size)
-        self.tensor = np.full((BATCH, *shape), SPEC.pad, SPEC.type)
+        open_session = open_openvino if os.environ.get("RUNTIME") == "openvino" else open_onnxruntime
+        self.run = open_session(os.environ["MODEL"])
+        self.tensor = np.full(input_shape(), SPEC.pad, SPEC.type)
         planes = self.tensor.transpose(0, 3, 1, 2) if SPEC.layout == "NHWC" else self.tensor
         self.planes = planes[:, :, :HEIGHT, :WIDTH]
-        self.candidates = YOLOX() if SPEC.decoder == "yolox" else best_score
+        self.candidates = YOLOX() if SPEC.decoder == "yolox" else yolov8 if SPEC.decoder == "yolov8" else best_score
 
     def predict(self, images):
         """The answer for each image that decode returned."""
         if SPEC.decoder == "ssd":
-            scores, boxes = self.session.run(["scores", "boxes"], {SPEC.input: np.stack(images)})
+            scores, boxes = self.run(["scores", "boxes"], np.stack(images))
             return [cells(*outputs) for outputs in zip(scores, boxes)]
         for slot, image in zip(self.planes, images):
             if image.ndim == 2:
@@ -97,7 +130,10 @@ class Network:
                 continue
             for plane, values in zip(slot[::-1] if SPEC.color == "rgb" else slot, cv2.split(image)):
                 plane[:] = values
-        (outputs,) = self.session.run([SPEC.output], {SPEC.input: self.tensor[: len(images)]})
+        batch = self.tensor[: len(images)]
+        if SPEC.scale != 1:
+            batch *= SPEC.scale
+        (outputs,) = self.run([SPEC.output], batch)
         return [self.candidates(output) for output in outputs]
 
 
@@ -114,6 +150,20 @@ def cells(scores, boxes):
     rows, classes = np.nonzero(scores >= SPEC.report_at)
     corners = boxes[rows].clip(0, 1) * (WIDTH, HEIGHT, WIDTH, HEIGHT)
     return np.column_stack([classes, scores[rows, classes], corners]).ravel().tolist()
+
+
+def yolov8(output: np.ndarray) -> list[float]:
+    """Decodes only the columns that reach the threshold, for a frame of the input's size."""
+    classes, columns = np.nonzero(output[4:] >= SPEC.report_at)
+    if not len(columns):
+        return []
+    scores = output[4 + classes, columns]
+    size = output[2:4, columns].T
+    corner = output[:2, columns].T - size / 2
+    kept = cv2.dnn.NMSBoxesBatched(np.hstack([corner, size]), scores, classes.astype(np.int32), 0, SPEC.iou)
+    frame = (SPEC.frame_width, SPEC.frame_height)
+    answer = np.column_stack([classes, scores, corner.clip(0, frame), (corner + size).clip(0, frame)])
+    return answer[kept].ravel().tolist()
 
 
 class YOLOX:
