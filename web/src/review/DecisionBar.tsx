@@ -5,7 +5,7 @@ import { namesOf } from '../details/explanation.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { Command, PlainCommand } from '../keyboard/commands.ts'
 import { timeOfClick } from '../state/display.ts'
-import { activeDispositions } from '../state/item.ts'
+import { othersDispositions } from '../state/item.ts'
 import type { Snapshot } from '../state/state.ts'
 
 interface Props {
@@ -79,10 +79,10 @@ export function DecisionBar({ classes, isBrief, onToggleBrief, onCommand }: Prop
 
 /** What became of the last key, or else the note for the next decision. */
 export function NoticeLine() {
-  const { t, snapshot } = useApp()
+  const { t, snapshot, operator } = useApp()
   return (
     <span className="notice" role="status">
-      {noticeText(snapshot, t)}
+      {noticeText(snapshot, operator, t)}
     </span>
   )
 }
@@ -90,7 +90,7 @@ export function NoticeLine() {
 /** More names would cover the screen. The other skipped parts are still in the list. */
 const maxSkippedNames = 10
 
-function noticeText(snapshot: Snapshot, t: Texts): string {
+function noticeText(snapshot: Snapshot, operator: string, t: Texts): string {
   const { notice, note, scanned, leftItem } = snapshot
   const { recorded, skipped } = snapshot.bulkProgress
   switch (notice) {
@@ -104,7 +104,7 @@ function noticeText(snapshot: Snapshot, t: Texts): string {
     case 'bulkUndone':
       return t.bulkUndone(recorded)
     case 'finishedMeanwhile': {
-      const names = namesOf(leftItem!, activeDispositions(leftItem!.dispositions))
+      const names = namesOf(leftItem!, othersDispositions(leftItem!, operator))
       return t.finishedMeanwhile(leftItem!.result.frame?.serial ?? '', names)
     }
     case 'unknownSerial':
