@@ -8,6 +8,7 @@ import {
   setPlantZone,
   toLocalTime,
 } from '../src/i18n/time.ts'
+import { inPageWords } from '../src/problems/pageWords.ts'
 
 process.env.TZ = 'Europe/Berlin'
 
@@ -56,4 +57,13 @@ test('a shown time is read back as the same reading of the clock', () => {
     expect(toLocalTime(fromLocalTime(shown))).toBe(shown)
   })
   fc.assert(property, { seed: 152, numRuns: 300 })
+})
+
+test('a message of the node has the plant’s times, except in a command or a quotation', () => {
+  setPlantZone('Asia/Shanghai')
+  expect(inPageWords('from 2026-12-30T17:30:05.25Z to 2026-12-30T19:00:00+01:00.')).toBe(
+    'from 2026-12-31 01:30:05 to 2026-12-31 02:00:00.',
+  )
+  const exact = 'run assay replay --since 2026-12-30T17:30:05Z, not "2026-12-30T17:30:05Z"'
+  expect(inPageWords(exact)).toBe(exact)
 })

@@ -61,3 +61,10 @@ export const formatClock = (at: string) => toLocalTime(at).slice(11, 16)
 /** The plant's offset at an instant, such as UTC+08:00. */
 export const formatOffset = (at: string) =>
   `UTC${/GMT([+-](?!00:00).*)/.exec(offsetFormat.format(new Date(at)))?.[1] ?? ''}`
+
+/** An instant in a text. One in quotes, or as the value of a command's flag, is not for reading. */
+const instantInText = /(?<!["'`=]|--\w+ )\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g
+
+/** Puts the times in a message of the node, which are RFC 3339, on the plant's clock. */
+export const withPlantTimes = (message: string) =>
+  message.replaceAll(instantInText, (at) => toLocalTime(at).replace('T', ' ') || at)

@@ -1,5 +1,6 @@
 // Rewrites the node's English messages, which use the words of the API, in the words of the page. See ADR 0143.
 import type { Language } from '../i18n/index.ts'
+import { withPlantTimes } from '../i18n/time.ts'
 import { texts } from './i18n/index.ts'
 
 const { keys } = texts.en
@@ -81,7 +82,7 @@ const alignmentInWords = (_: string, joint: string, values: string) =>
 /** For example, "the recipe lacks min_area_px" becomes "the product lacks “smallest object”". */
 export function inPageWords(message: string): string {
   let previous = ''
-  return message
+  return withPlantTimes(message)
     .replaceAll(/\bkey "(\w+_\w+)"/g, 'key $1')
     .replaceAll(alignment, alignmentInWords)
     .replaceAll(tokens, (token) => {
