@@ -1,6 +1,8 @@
-// Two people meet at one part, and the page says truly what became of each key.
+// Two people meet at one part, job order or alarm rule, and the page says truly what became of each key.
+import type { GetAlarmRulesResponse, GetJobResponse } from '../src/wire.gen.ts'
 import { calledDefects, decisionsOf, Kind } from './support/api.ts'
-import { audit } from './support/audit.ts'
+import { audit, auditConsole } from './support/audit.ts'
+import { recipe } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { AssayNode } from './support/node.ts'
 import { minViewingTime, type ReviewPage } from './support/review-page.ts'
@@ -152,4 +154,50 @@ test('a tablet on its side gives the image most of its height', async ({ node, p
   const minimap = (await review.button(/^Overview of the/).boundingBox())!
   expect(pane.height).toBeGreaterThan(768 / 2)
   expect(minimap.width * minimap.height).toBeLessThan((pane.width * pane.height) / 8)
+})
+
+test('an open job dialog does not undo the changeover of the MES', async ({ node, review }) => {
+  const path = 'v1/job?line=demo&station=aoi'
+  const order = async () => (await node.get<GetJobResponse>(path)).job
+  const changeOver = async (lot: string, mould: string) => {
+    const body = JSON.stringify({ recipe, lot, fields: { mould }, by: 'MES' })
+    expect((await fetch(node.url + path, { method: 'PUT', body })).status).toBe(200)
+  }
+  await changeOver('L-1', 'M7')
+  await review.open(node, { hash: 'stations/demo/aoi' })
+  await review.button('Set product and lot').click()
+  await review.dialog.getByLabel('Planned parts').fill('500')
+  await changeOver('L-2', 'M8')
+  await review.button('Save').click()
+  await expect(review.dialog).toContainText(
+    `MES has meanwhile set the product ${recipe} and the lot L-2`,
+  )
+  await expect(review.dialog.getByLabel('Lot')).toHaveValue('L-2')
+  expect(await order()).toMatchObject({ lot: 'L-2', expected: 0 })
+  await auditConsole(review, 'colleagues-job', { quick: true })
+
+  await review.button('Save').click()
+  await expect(review.dialog).toBeHidden()
+  expect(await order()).toMatchObject({ lot: 'L-2', expected: 500, fields: { mould: 'M8' } })
+  await expect(review.section('Product and lot')).toContainText('mouldM8')
+
+  await review.button('Set product and lot').click()
+  await review.dialog.getByLabel('Lot').fill('L-3')
+  await expect(review.dialog).toContainText('These fields end with the present job order: mould.')
+})
+
+test('a new alarm rule says that it replaces another', async ({ node, page, review }) => {
+  const rules = async () => (await node.get<GetAlarmRulesResponse>('v1/alarms/rules')).rules
+  const rule = { kind: 'camera_away', line: 'lab', disabled: true }
+  await node.post('v1/alarms/rules', { rules: [rule], by: 'Wang', reason: 'cameras come and go' })
+  await review.open(node, { hash: 'system/alarms' })
+  await review.button('Add an exception').click()
+  await review.dialog.getByRole('combobox').selectOption(rule.kind)
+  await review.dialog.getByLabel('Line').fill('lab')
+  await expect(review.dialog).toContainText(/already has an exception.*Off/)
+  await auditConsole(review, 'colleagues-rule', { quick: true })
+  await review.dialog.getByLabel('Reason').fill('the cameras stay now')
+  await review.button('Replace it').click()
+  await expect(page.getByRole('row', { name: /Camera away lab On/ })).toBeVisible()
+  expect(await rules()).toMatchObject([{ ...rule, disabled: false }])
 })

@@ -18,13 +18,20 @@ export async function ensureStation(place: StationName, by: string): Promise<Sta
   return (await call('GET /v1/stations', { query: stationQuery(place) })).stations[0]
 }
 
-/** Lets a station judge with a product. Its lot and work order stay. */
+/** Lets a station judge with a product. Its lot, its work order and the plant's own fields stay. */
 export async function assign(station: Station, recipe: string, by: string): Promise<void> {
   const { job } = station
   if (job?.recipe === recipe) return
   // An expiry that was stated for another product does not stay.
   const expiry = job?.recipe ? '' : job?.expiry
-  await setJob(station, { recipe, lot: job?.lot, expiry, workOrder: job?.workOrder, by })
+  const { lot, workOrder, fields } = job ?? {}
+  await setJob(station, job, { recipe, lot, expiry, workOrder, fields, by }).catch(
+    async (error) => {
+      // The station that the page shows may be older than an earlier call of this function.
+      const now = await call('GET /v1/job', { query: stationQuery(station) })
+      if (now.job?.recipe !== recipe) throw error
+    },
+  )
 }
 
 export async function goLive(

@@ -1,7 +1,7 @@
 // The node's API for stations. Names and meaning: proto/assay/v1/station_modes.proto.
 import { call, nonEmpty } from '../../api/routes.ts'
 import { path } from '../../app/route.ts'
-import type { SetJobRequest, Station } from '../../wire.gen.ts'
+import type { JobOrder, SetJobRequest, Station } from '../../wire.gen.ts'
 
 export type StationName = Pick<Station, 'line' | 'station'>
 
@@ -13,8 +13,13 @@ export const linkTo = ({ line, station }: StationName) => path`#stations/${line}
 
 export const stationQuery = (name: StationName) => nonEmpty(nameOf(name))
 
-export const setJob = (station: StationName, body: SetJobRequest) =>
-  call('PUT /v1/job', { query: stationQuery(station), body })
+/** Replaces the job order `seen`. The node refuses that if somebody else, such as the MES, has replaced it first. */
+export const setJob = (
+  station: StationName,
+  seen: JobOrder | null | undefined,
+  order: SetJobRequest,
+) =>
+  call('PUT /v1/job', { query: stationQuery(station), body: { ...order, base: seen?.count ?? 0 } })
 
 export const inSetup = (station: Station) => station.mode === 'STATION_MODE_SETUP'
 

@@ -10,7 +10,7 @@ import type {
   SetAlarmRulesRequest,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Checkbox, Field, Loaded, Status } from '../ui/layout.tsx'
+import { Card, Checkbox, Field, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -172,6 +172,7 @@ function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) 
   const choices = rowsOf(base).filter(({ kind, line }) => !line && concernsStations(kind))
   const [rule, setRule] = useState(opened ?? { ...choices[0], disabled: false })
   const limits = limitsOf(rule, base.defaults)
+  const replaced = adds && rule.line && base.rules.find((it) => keyOf(it) === keyOf(rule))
   const chooseKind = (kind: string) => {
     const { line, station, disabled } = rule
     setRule({ ...choices.find((choice) => choice.kind === kind)!, line, station, disabled })
@@ -179,7 +180,7 @@ function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) 
   return (
     <FormDialog
       title={adds ? text.add : nameOf(rule.kind)}
-      submit={text.save}
+      submit={replaced ? text.replace : text.save}
       withReason
       onSubmit={(reason) => save({ reason, rules: [...without(base.rules, rule), rule] })}
       onClose={onClose}
@@ -207,6 +208,16 @@ function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) 
               </Field>
             ))}
           </div>
+          {replaced && (
+            <Note tone="warning">
+              <p>{text.exists}</p>
+              <b>
+                {replaced.disabled
+                  ? text.off
+                  : kinds[rule.kind]?.when(limitsOf(replaced, base.defaults))}
+              </b>
+            </Note>
+          )}
         </>
       )}
       <Checkbox

@@ -25,8 +25,8 @@ export type TeachingParams = Pick<
 export async function assignStation(station: StationKey, recipe: string, by: string) {
   const { job } = await call('GET /v1/job', { query: stationQuery(station) })
   if (job?.recipe && job.recipe !== recipe) return job.recipe
-  const { lot, workOrder, product, expected, expiry } = job ?? {}
-  await setJob(station, { lot, workOrder, product, expected, expiry, recipe, by })
+  const { lot, workOrder, product, expected, expiry, fields } = job ?? {}
+  await setJob(station, job, { lot, workOrder, product, expected, expiry, fields, recipe, by })
 }
 
 /** Removes the versions that the attempts at a new product have left. The node keeps any version that is in use. */

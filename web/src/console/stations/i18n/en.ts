@@ -100,6 +100,10 @@ export const en = {
     workOrder: 'Work order',
     expected: 'Planned parts',
     setBy: 'Set by',
+    conflict: (by: string, product: string, lot: string) =>
+      `Not saved: ${by} has meanwhile set the product ${product} and the lot ${lot}. ` +
+      'The form now shows that order with your changes. Check it, and save again.',
+    fieldsEnd: (names: string) => `These fields end with the present job order: ${names}.`,
     inProduction:
       'The station is in production. This applies from its next image, until you or the MES change it.',
   },

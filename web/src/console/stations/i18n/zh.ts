@@ -89,6 +89,10 @@ export const zh: typeof en = {
     workOrder: '工单',
     expected: '计划数量',
     setBy: '设置人',
+    conflict: (by, product, lot) =>
+      `未保存：${by} 已在此期间设置了产品 ${product} 和批次 ${lot}。` +
+      '表单现在显示该作业及您的修改。请检查后再次保存。',
+    fieldsEnd: (names) => `以下字段将随当前作业一起结束：${names}。`,
     inProduction: '工位正在生产。此设置从下一张图像起生效，直到您或 MES 再次更改。',
   },
   cameras: {

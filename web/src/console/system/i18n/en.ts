@@ -101,6 +101,8 @@ export const en = {
     removeHint: (place: string) => `${place} then follows the wider rule again.`,
     add: 'Add an exception',
     addHint: 'A rule for a station comes before one for its line, and that before the plant’s.',
+    exists: 'This alarm already has an exception there, which would be lost:',
+    replace: 'Replace it',
     line: 'Line',
     station: 'Station (optional)',
     raise: 'Raise this alarm',

@@ -100,6 +100,8 @@ export const zh: typeof en = {
     removeHint: (place) => `${place} 将恢复使用上一级规则。`,
     add: '添加例外',
     addHint: '工位的规则优先于产线的规则，产线的规则优先于全厂的规则。',
+    exists: '此报警在该处已有一条例外，它将被替换：',
+    replace: '替换',
     line: '产线',
     station: '工位（可选）',
     raise: '启用此报警',
