@@ -73,7 +73,7 @@ test('a person logs in, sees only their line, and logs out', async ({ node, page
   const body = JSON.stringify({ operator: 'somebody else', dispositions })
   expect(await status(`${own}/dispositions`, { method: 'POST', body })).toBe(403)
 
-  await review.chooseInMenu('Change operator')
+  await review.chooseInMenu('Log out')
   await confirmLogout(review)
   expect(await status(`${own}/image`)).toBe(401)
 })
@@ -81,8 +81,7 @@ test('a person logs in, sees only their line, and logs out', async ({ node, page
 test('a person changes their password, and stays logged in', async ({ node, page, review }) => {
   await logInByApi(page, node)
   await review.open(node)
-  await review.chooseInMenu('Change operator')
-  await review.button('Change password').click()
+  await review.chooseInMenu('Change password')
   const change = async (old: string) => {
     await page.getByLabel('Old password').fill(old)
     for (const field of await page.getByLabel('New password').all()) await field.fill('a new horse')
@@ -112,7 +111,7 @@ test('an unsent decision outlasts a logout, and only its author sends it', async
   await review.waitUntilDecidable()
   const annasSerial = await review.currentSerial()
   await review.press('Shift+KeyD')
-  await review.chooseInMenu('Change operator')
+  await review.chooseInMenu('Log out')
   await expect(review.dialog).toContainText('Decisions not recorded yet: 1.')
   await confirmLogout(review)
   await page.unrouteAll()
@@ -123,7 +122,7 @@ test('an unsent decision outlasts a logout, and only its author sends it', async
   await review.queueItems.filter({ hasNotText: annasSerial }).last().click()
   await review.press('KeyS')
   await expect.poll(recorded).toEqual([[Kind.inconclusive, 'li']])
-  await review.chooseInMenu('Change operator')
+  await review.chooseInMenu('Log out')
   await confirmLogout(review)
 
   await review.logIn('anna')

@@ -73,16 +73,13 @@ const views: View[] = [
   {
     name: 'the logout dialog',
     mock: (page) => mockJson(page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: ['L3'] }),
-    act: (review) => review.chooseInMenu('Change operator'),
+    act: (review) => review.chooseInMenu('Log out'),
     texts: [['You are logged in for L3.', '您已登录，产线：L3。']],
   },
   {
     name: 'the password dialog',
     mock: (page) => mockJson(page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: [] }),
-    async act(review) {
-      await review.chooseInMenu('Change operator')
-      await review.button('Change password').click()
-    },
+    act: (review) => review.chooseInMenu('Change password'),
     texts: [['Choose 8 characters or more.', '请使用至少 8 个字符。']],
   },
   {
@@ -90,7 +87,7 @@ const views: View[] = [
     mock: (page) =>
       mockJson(page, '**/v1/me', { name: 'sso:anna', role: 'reviewer', lines: [], sso: true }),
     async act(review) {
-      await review.chooseInMenu('Change operator')
+      await review.chooseInMenu('Account')
       await expect(review.dialog.getByRole('heading')).toHaveText('anna')
       await expect(review.dialog.getByRole('button')).toHaveText(['Stay'])
     },
@@ -313,7 +310,7 @@ const views: View[] = [
       await mockJson(review.page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: [] })
       await review.page.reload()
       await review.press('KeyF')
-      await review.chooseInMenu('Change operator')
+      await review.chooseInMenu('Log out')
     },
     texts: [
       ['Decisions not recorded yet: 1.', '您有 1 次判定尚未记录。'],

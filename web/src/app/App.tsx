@@ -27,7 +27,7 @@ import { Banner } from './Banner.tsx'
 import { AppContext, type AppContextValue } from './context.ts'
 import { navigate, toApiFilter, useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
-import { TopBar } from './TopBar.tsx'
+import { TopBar, type MenuDialog } from './TopBar.tsx'
 import { consoleViews } from './views.ts'
 
 const Console = lazy(() => import('../console/Console.tsx'))
@@ -52,7 +52,7 @@ export function App({ store }: { store: ReviewStore }) {
   const route = useRoute()
   const { identity, setIdentity, barrier } = useIdentity()
   const [typedName, setTypedName] = useState(loadOperator)
-  const [dialog, setDialog] = useState<'operator' | 'password' | 'export'>()
+  const [dialog, setDialog] = useState<MenuDialog>()
 
   // The operator is the name that this tab shows, whatever another tab stores. A typed name expires with its shift.
   const operator = identity ? identity.name || (loadOperator() && typedName) : ''
@@ -141,13 +141,7 @@ export function App({ store }: { store: ReviewStore }) {
       {showsRun && identity && <RunPage key={viewer} {...{ route, identity }} />}
       {/* oxlint-disable-next-line jsx-a11y/no-static-element-interactions -- it only keeps the focus where it is */}
       <div className="page" hidden={showsRun} onMouseDown={keepFocusOnPage}>
-        <TopBar
-          settings={settings}
-          isLoggedIn={Boolean(identity)}
-          activeTab={activeTab}
-          onExport={() => setDialog('export')}
-          onOperatorClick={() => setDialog('operator')}
-        />
+        <TopBar {...{ settings, identity, activeTab }} onOpen={setDialog} />
         {!showsRun && (
           <Banner
             identity={identity}
@@ -190,11 +184,7 @@ export function App({ store }: { store: ReviewStore }) {
       {dialog === 'password' && <PasswordDialog name={operator} onClose={closeDialog} />}
       {asksForName && <OperatorDialog onClose={closeOperatorDialog} />}
       {identity?.name && dialog === 'operator' && (
-        <AccountDialog
-          identity={identity}
-          onChangePassword={() => setDialog('password')}
-          onClose={closeDialog}
-        />
+        <AccountDialog identity={identity} onClose={closeDialog} />
       )}
     </AppContext>
   )

@@ -1,24 +1,28 @@
 import { Menu } from 'lucide-react'
 import { useId } from 'react'
+import { canLogOut } from '../auth/AuthDialogs.tsx'
 import { displayName } from '../auth/api.ts'
+import type { Texts } from '../i18n/index.ts'
 import { isFiltered, paramsOf } from '../state/lists.ts'
 import type { Snapshot } from '../state/state.ts'
 import { Logo } from '../ui/Logo.tsx'
 import { PlantZone } from '../ui/PlantZone.tsx'
+import type { Identity } from '../wire.gen.ts'
 import { useApp } from './context.ts'
 import { href } from './route.ts'
 import type { Settings } from './settings.ts'
 import { consoleViews } from './views.ts'
 
+export type MenuDialog = 'operator' | 'password' | 'export'
+
 interface Props {
   settings: Settings
-  isLoggedIn: boolean
+  identity?: Identity | null
   activeTab: string
-  onExport(): void
-  onOperatorClick(): void
+  onOpen(dialog: MenuDialog): void
 }
 
-export function TopBar({ settings, isLoggedIn, activeTab, onExport, onOperatorClick }: Props) {
+export function TopBar({ settings, identity, activeTab, onOpen }: Props) {
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
   const trouble = troubleOf(snapshot)
@@ -49,8 +53,8 @@ export function TopBar({ settings, isLoggedIn, activeTab, onExport, onOperatorCl
         {t.title}
         {!isFiltered(scope) && <span className="count">{snapshot.openCount}</span>}
       </a>
-      {isLoggedIn && tab('line', t.statistics.line)}
-      {isLoggedIn && (
+      {identity && tab('line', t.statistics.line)}
+      {identity && (
         <nav className="console-tabs" aria-label={t.console}>
           {consoleViews.map((name) => tab(name, t.consolePages[name]))}
         </nav>
@@ -69,13 +73,19 @@ export function TopBar({ settings, isLoggedIn, activeTab, onExport, onOperatorCl
         <Menu size={17} />
       </button>
       <div id={menuID} className="top-menu" popover="auto">
-        {isLoggedIn && entry(t.export.title, onExport)}
+        {identity && entry(t.export.title, () => onOpen('export'))}
         {entry(t.language, settings.toggleLanguage)}
         {entry(t.theme, settings.toggleTheme)}
-        {operator && entry(t.changeOperator, onOperatorClick)}
+        {identity?.name && !identity.sso && entry(t.changePassword, () => onOpen('password'))}
+        {operator && entry(leavingTitle(identity, t), () => onOpen('operator'))}
       </div>
     </header>
   )
+}
+
+function leavingTitle(identity: Props['identity'], t: Texts): string {
+  if (!identity?.name) return t.changeOperator
+  return canLogOut(identity) ? t.logout : t.account
 }
 
 /** A node without a product is not ready either, but that is no fault. */

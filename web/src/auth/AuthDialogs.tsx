@@ -116,16 +116,17 @@ export function BarrierDialog({ barrier }: { barrier: Barrier }) {
   )
 }
 
+/** Only the proxy can end a single sign-on. */
+export const canLogOut = ({ sso, logoutUrl }: Identity) => !sso || Boolean(logoutUrl)
+
 interface AccountProps {
   identity: Identity
-  onChangePassword(): void
   onClose(): void
 }
 
-/** Says who is logged in, and offers what that user can do about it. */
-export function AccountDialog({ identity, onChangePassword, onClose }: AccountProps) {
+/** Says who is logged in, and asks before the logout. */
+export function AccountDialog({ identity, onClose }: AccountProps) {
   const { t } = useApp()
-  const canLogOut = !identity.sso || Boolean(identity.logoutUrl)
   const [failed, setFailed] = useState(false)
 
   const leave = async () => {
@@ -144,18 +145,13 @@ export function AccountDialog({ identity, onChangePassword, onClose }: AccountPr
       <p className="muted">
         {t.loggedIn(identity.lines.join(', '))} {identity.sso && t.signedOn}
       </p>
-      {canLogOut && <UnsentWarning />}
+      {canLogOut(identity) && <UnsentWarning />}
       {failed && <p role="alert">{t.logoutFailed}</p>}
       <div className="choices">
         <button className="button-secondary" onClick={onClose}>
           {t.stay}
         </button>
-        {!identity.sso && (
-          <button className="button-secondary" onClick={onChangePassword}>
-            {t.changePassword}
-          </button>
-        )}
-        {canLogOut && (
+        {canLogOut(identity) && (
           <button className="button-primary" onClick={() => void leave()}>
             {t.logout}
           </button>

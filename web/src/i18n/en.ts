@@ -235,6 +235,7 @@ export const en = (part: string) => ({
   begin: 'Begin',
   changeOperator: 'Change operator',
   login: 'Log in',
+  account: 'Account',
   logout: 'Log out',
   userName: 'Name',
   password: 'Password',

@@ -224,6 +224,7 @@ export const zh = (part: string): Texts => ({
   begin: '开始',
   changeOperator: '更换复判员',
   login: '登录',
+  account: '账户',
   logout: '退出登录',
   userName: '用户名',
   password: '密码',
