@@ -1,5 +1,6 @@
 // Boards pass a blind recipe. A containment holds those with defects, and an operator decides them.
 import { readFileSync, writeFileSync } from 'node:fs'
+import { Kind } from './support/api.ts'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -55,6 +56,20 @@ test('a contained board shows why it is held, and what was found', async ({ node
   await expect
     .poll(async () => (await node.result(rejected)).effective?.verdict)
     .toBe('VERDICT_FAIL')
+
+  const cleared = defective.find(({ serial }) => serial !== rejected)!.serial
+  await node.post(`v1/results/${(await node.result(cleared)).id}/dispositions`, {
+    operator: 'Wang',
+    dispositions: [{ id: 'good', kind: Kind.judgedGood }],
+  })
+  expect(await interlock(cleared)).toBe(200)
+  await review.navigate(`products/${recipe}/containment?id=${id}`)
+  const parts = review.page.getByRole('table', { name: 'Parts' })
+  await expect(parts.getByRole('row', { name: cleared })).toContainText('Cleared in review')
+  await expect(parts.getByRole('row', { name: rejected })).toContainText('Failed')
+  await expect(parts.getByText('Held', { exact: true })).toHaveCount(defective.length - 2)
+  await auditConsole(review, 'containment-decided', { quick: true })
+
   await node.cli(['containments', 'undo', id, '--reason=a test'])
   for (const { serial } of defective) {
     expect(await interlock(serial)).toBe(serial === rejected ? 409 : 200)

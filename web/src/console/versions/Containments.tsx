@@ -64,6 +64,14 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   )
 }
 
+/** A hold ends when an operator decides, although the containment stays applied. */
+function HoldStatus({ of: { verdict } }: { of: ContainmentItem }) {
+  const text = useTexts(texts).containment
+  if (verdict === 'VERDICT_PASS') return <Status tone="good">{text.cleared}</Status>
+  if (verdict === 'VERDICT_FAIL') return <Status tone="bad">{text.rejected}</Status>
+  return <Status tone="warning">{text.held}</Status>
+}
+
 function Items({ of }: { of: Containment }) {
   const all = useTexts(texts)
   const text = all.containment
@@ -109,7 +117,7 @@ function Items({ of }: { of: Containment }) {
               { title: text.finding, cell: finding },
               {
                 title: all.state,
-                cell: (it) => it.held && <Status tone="warning">{text.held}</Status>,
+                cell: (it) => it.held && <HoldStatus of={it} />,
               },
             ]}
           />

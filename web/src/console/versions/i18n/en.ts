@@ -327,6 +327,8 @@ export const en = {
     pendingItem: 'Still to be judged',
     unjudgedItem: 'Not judged again',
     held: 'Held',
+    cleared: 'Cleared in review',
+    rejected: 'Failed',
     apply: 'Hold the parts',
     applyEffect: (n: number) =>
       `The interlock will refuse ${count(n, 'part')}, and operators get them for review with your reason. ` +

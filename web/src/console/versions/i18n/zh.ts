@@ -295,6 +295,8 @@ export const zh: typeof en = {
     pendingItem: '待判定',
     unjudgedItem: '未重新判定',
     held: '已扣留',
+    cleared: '复判后已放行',
+    rejected: '不合格',
     apply: '扣留工件',
     applyEffect: (n) =>
       `联锁将拒绝 ${n} 个工件，操作员会收到它们及您填写的原因并复判。` +
