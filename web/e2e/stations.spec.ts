@@ -1,7 +1,9 @@
 // The Stations page: from a new station to production, the PLC's handshake, and a stop by a challenge part.
 import { appendFileSync } from 'node:fs'
 import { connect } from 'node:net'
+import { basename } from 'node:path'
 import type { Page } from '@playwright/test'
+import type { ListAgentsResponse } from '../src/wire.gen.ts'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -80,6 +82,36 @@ test.describe('on a node with a product', () => {
     await expect(page.getByText('Use a smaller model')).toBeVisible()
     await page.getByRole('link', { name: 'All stations' }).click()
     await expect(card(page, 'All stations')).toContainText('1,020 of about 1,200 Near the limit')
+  })
+})
+
+test.describe('on a node with its own cameras', () => {
+  test.use({ viewport: { width: 1366, height: 800 }, nodeSetup: { cameras: true } })
+
+  test('a second station takes the proposed camera, and may have a long name', async ({
+    node,
+    page,
+    review,
+  }) => {
+    await review.open(node, { hash: 'stations' })
+    for (const station of ['first', 'W'.repeat(200)]) {
+      await node.post('v1/stations', { line: 'L1', station, by: 'Li Na' })
+      await review.navigate(`stations/L1/${station}`)
+      await page.getByRole('radio', { name: 'Folder' }).check()
+      await review.button('Add camera').click()
+      await expect(review.button('Remove camera')).toBeVisible()
+    }
+    await review.screenshot('stations-long-name-page')
+    const { agents } = await node.get<ListAgentsResponse>('v1/agents')
+    const cameras = agents[0].cameras.map((it) => [it.name, it.view, basename(it.address)])
+    expect(cameras.sort()).toEqual([
+      ['top', 'top', 'samples'],
+      ['top-2', 'top', 'samples-2'],
+    ])
+
+    await review.navigate('stations')
+    await expect(page.getByRole('columnheader').last()).toBeInViewport({ ratio: 1 })
+    await auditConsole(review, 'stations-long-name', { quick: true })
   })
 })
 

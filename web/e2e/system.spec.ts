@@ -266,3 +266,15 @@ test('fifty alarms take one row', async ({ node, page, review }) => {
   await review.button('Open the station').last().click()
   await expect(page).toHaveURL(/#stations\/line-2\/new$/)
 })
+
+test('on a phone, each tab has room for its title', async ({ node, page, review }) => {
+  await page.setViewportSize({ width: 390, height: 800 })
+  await openAs('root', review, node, 'system/alarms')
+  const tabs = page.getByRole('navigation', { name: 'System' }).getByRole('link')
+  await expect(tabs.first()).toBeVisible()
+  await review.screenshot('system-phone')
+  const squeezed = await tabs.evaluateAll((all) =>
+    all.filter((tab) => tab.scrollWidth > tab.clientWidth).map((tab) => tab.textContent),
+  )
+  expect(squeezed).toEqual([])
+})

@@ -4,7 +4,7 @@ import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { Fold } from '../../ui/Fold.tsx'
-import type { Agent, NewCamera } from '../../wire.gen.ts'
+import type { Agent, AgentCamera, NewCamera } from '../../wire.gen.ts'
 import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
 import { useLastKnown } from '../ui/useLastKnown.ts'
 import { useResource } from '../ui/useResource.ts'
@@ -31,22 +31,43 @@ const byAddress = 'address'
 const rtsp = 'rtsp'
 const folder = 'folder'
 
+/** The name itself, or else the name with the first number that makes it free. */
+function freeName(name: string, isTaken: (name: string) => boolean): string {
+  let free = name
+  for (let n = 2; isTaken(free); n++) free = `${name}-${n}`
+  return free
+}
+
+/** A view must be free at its station, but a name and a folder must be free at the other stations too. */
+function propose(atStation: AgentCamera[], all: AgentCamera[]) {
+  const isUsed = (view: string) => atStation.some((it) => [it.name, it.view].includes(view))
+  const view = ['top', 'side', 'bottom'].find((it) => !isUsed(it)) ?? ''
+  const name = view && freeName(view, (it) => all.some((camera) => camera.name === it))
+  const dir = freeName('samples', (it) =>
+    all.some(({ address }) => address.split('/').includes(it)),
+  )
+  return { name, view: name === view ? '' : view, dir }
+}
+
 /** Adds a camera to a station. Without an agent, it tells how to start one. */
 export function AddCamera(props: Props) {
   const { t, isEngineer } = useApp()
   const text = useTexts(texts)
   const { agents, cameras, loaded, setup, error, reload } = useCameras(props.line, props.station)
+  const plant = useResource(apiURL('/v1/agents'))
   const [chosenID, setChosenID] = useState('')
   const open = agents.filter((agent) => agent.canAdd)
   const present = open.find(({ id }) => id === chosenID) ?? open.at(0)
   const agent = useLastKnown(present)
 
   if (!isEngineer) return <p className="muted">{text.engineersAdd}</p>
-  if (!loaded) return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
+  if (!loaded || !plant.value) {
+    const failure = error ?? plant.error
+    return failure ? <ErrorText error={failure} /> : <p className="muted">{t.loading}</p>
+  }
   if (!agent) return <StartAgent onCancel={props.onCancel} />
 
-  const taken = cameras.map(({ name }) => name)
-  const freeName = ['top', 'side', 'bottom'].find((name) => !taken.includes(name)) ?? ''
+  const proposal = propose(cameras, [...cameras, ...plant.value.agents.flatMap((it) => it.cameras)])
   const onAdded = (name: string) => {
     reload()
     props.onAdded?.(name)
@@ -66,7 +87,7 @@ export function AddCamera(props: Props) {
       )}
       {!present && <StartAgent onCancel={props.onCancel} />}
       <Activity mode={present ? 'visible' : 'hidden'}>
-        <CameraForm {...props} {...{ agent, setup, freeName, onAdded }} />
+        <CameraForm {...props} {...{ agent, setup, proposal, onAdded }} />
       </Activity>
     </div>
   )
@@ -101,7 +122,9 @@ function StartAgent({ onCancel }: Pick<Props, 'onCancel'>) {
   )
 }
 
-function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: string }) {
+function CameraForm(
+  props: Props & { agent: Agent; setup: boolean; proposal: ReturnType<typeof propose> },
+) {
   const { agent, line, station } = props
   const { t } = useApp()
   const text = useTexts(texts)
@@ -115,13 +138,11 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const otherSerialSource = useOtherSerialSource(props)
   const [noSerial = Boolean(otherSerialSource), setNoSerial] = useState<boolean>()
   const [typed, setTyped] = useState({
-    name: props.freeName,
-    view: '',
+    ...props.proposal,
     address: '',
     url: '',
     user: '',
     password: '',
-    dir: 'samples',
   })
   const input = (key: keyof typeof typed) => ({
     value: typed[key],
