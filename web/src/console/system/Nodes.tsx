@@ -7,7 +7,13 @@ import { WarningList } from '../../problems/Warnings.tsx'
 import { texts as problemTexts } from '../../problems/i18n/index.ts'
 import { describeProblem } from '../../problems/sentence.ts'
 import { concernsNode, onePerCause } from '../../problems/subjects.ts'
-import type { GetStatusResponse, ListNodesResponse, NodeReport, Problem } from '../../wire.gen.ts'
+import type {
+  Device,
+  GetStatusResponse,
+  ListNodesResponse,
+  NodeReport,
+  Problem,
+} from '../../wire.gen.ts'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -154,8 +160,21 @@ function Devices({ node: { member, status } }: { node: NodeReport }) {
       </Status>,
     ]
   })
+  const cpu = devices.find(({ id }) => id === 'cpu')
+  if (cpu) rows.push(['OpenVINO', <OpenVINO key="openvino" cpu={cpu} />])
   return (
     <Facts title={text.devices} facts={[...rows, [text.threads, member?.load?.threads ?? '–']]} />
+  )
+}
+
+/** Says whether a node has OpenVINO, and otherwise how to install it. */
+function OpenVINO({ cpu }: { cpu: Device }) {
+  const text = useTexts(texts).nodes
+  if (cpu.openvino) return <Status tone="good">{text.hasOpenVINO(cpu.bfloat16)}</Status>
+  return (
+    <>
+      {text.lacksOpenVINO} <code>sudo assayd runtime install openvino</code>
+    </>
   )
 }
 

@@ -30,6 +30,10 @@ export const en = {
     devices: 'Devices',
     inService: 'In service',
     outOfService: 'Out of service',
+    hasOpenVINO: (bfloat16: boolean): string =>
+      bfloat16 ? 'Installed, with bfloat16' : 'Installed',
+    lacksOpenVINO:
+      'Not in use. Optimised models need it. Run this on the node, and restart the node:',
     threads: 'Inference threads',
     disk: 'Disk',
     free: 'Free space',

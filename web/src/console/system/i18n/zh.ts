@@ -29,6 +29,8 @@ export const zh: typeof en = {
     devices: '推理设备',
     inService: '正常',
     outOfService: '不可用',
+    hasOpenVINO: (bfloat16) => (bfloat16 ? '已安装，支持 bfloat16' : '已安装'),
+    lacksOpenVINO: '未启用。优化后的模型需要它。请在该节点上运行以下命令，然后重启节点：',
     threads: '推理线程',
     disk: '磁盘',
     free: '可用空间',
