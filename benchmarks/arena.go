@@ -110,7 +110,7 @@ func (a *arena) startNode(ctx context.Context, c Config, name, program string) e
 	if name == ourColumn {
 		config.profiles = c.Profiles
 	}
-	child, err := startNodeProcess(ctx, config)
+	child, err := c.start(ctx, config)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}

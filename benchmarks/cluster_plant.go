@@ -81,7 +81,7 @@ func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err er
 			return p, err
 		}
 	}
-	if err := p.startNodes(ctx, c, dir, s.FailpointProgram, s.Models); err != nil {
+	if err := p.startNodes(ctx, c, dir, s.Config); err != nil {
 		return p, err
 	}
 	for _, n := range p.nodes {
@@ -98,7 +98,8 @@ func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err er
 	return p, nil
 }
 
-func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, models string) error {
+func (p *plant) startNodes(ctx context.Context, c plantConfig, dir string, suite Config) error {
+	models := suite.Models
 	recipes := filepath.Join(dir, "recipes")
 	if c.writeProduct == nil {
 		c.writeProduct = func(recipes, _ string) error { return writeClusterRecipe(recipes) }
@@ -123,7 +124,7 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, mod
 			url = strings.Replace(url, p.database.Addr(), p.proxy.Addr(), 1)
 		}
 		node := nodeConfig{
-			program: program,
+			program: suite.FailpointProgram,
 			dir:     filepath.Join(dir, fmt.Sprint(i)),
 			recipes: recipes,
 			models:  models,
@@ -145,7 +146,7 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, mod
 		if err := os.MkdirAll(node.dir, 0o750); err != nil {
 			return err
 		}
-		n, err := startNodeProcess(ctx, node)
+		n, err := suite.start(ctx, node)
 		if err != nil {
 			return err
 		}

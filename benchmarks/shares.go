@@ -165,7 +165,7 @@ func (c neighbour) startNode(ctx context.Context, s *suite) (*nodeProcess, error
 	if err := os.WriteFile(filepath.Join(recipes, clusterModel+".yaml"), []byte(recipe), 0o600); err != nil {
 		return nil, err
 	}
-	return startNodeProcess(ctx, nodeConfig{
+	return s.start(ctx, nodeConfig{
 		program:   s.FailpointProgram,
 		dir:       dir,
 		recipes:   recipes,

@@ -26,6 +26,8 @@ type Config struct {
 	FailpointProgram string
 	BeforeFailpoints string   // BeforeFailpoints is like FailpointProgram, but built from the earlier commit.
 	Variants         []string // more builds of assayd to compare, for experiments
+	// OpenVINO is the path of libopenvino_c. If it is set, the nodes under test run their models in OpenVINO.
+	OpenVINO string
 	// Python is the path of an interpreter with the rival server mosec installed. If the path is empty, mosec is
 	// skipped.
 	Python string
@@ -288,7 +290,7 @@ func (s *suite) startNode(ctx context.Context, program, dir string) (*nodeProces
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
 		return nil, err
 	}
-	return startNodeProcess(ctx, c)
+	return s.start(ctx, c)
 }
 
 // cores returns the number of CPU cores, which the node, the client and the baseline share.

@@ -266,6 +266,7 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 			"reason", r.Reason, "instead", running.graph)
 	}
 	e.log.Info("model is loaded and warm", "model", m.Ref.Name, "version", m.Ref.Version, "device", running.device.ID,
+		"graph", running.graph,
 		"batch_sizes", running.session.BatchSizes(), "golden_images", len(m.Manifest.Golden.Images),
 		"took", time.Since(start))
 	return l, nil

@@ -8,6 +8,7 @@
 #   BENCH_ROUNDS=16  BENCH_TURN=2s   rounds of a scenario, length of one turn
 #   BENCH_PAIRS=7  BENCH_UNIT=5s     pairs of any other figure, length of one run
 #   BENCH_VARIANTS=PROGRAM,PROGRAM   further assayd that take turns in the rounds
+#   BENCH_OPENVINO=1                 our nodes run their models in OpenVINO, in float32
 #   BENCH_OUT=benchmarks/results     where a run that is to be committed goes
 #   BENCH_NAME=deadlines             ends the names of its files
 #   BENCH_PROFILES=DIR               CPU profiles of the node, for `go tool pprof`; they cost it some speed
@@ -17,10 +18,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 pairs=7 unit=5s rounds=16 turn=2s
 [ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s rounds=1 turn=500ms; }
+[ -z "${BENCH_OPENVINO:-}" ] || scripts/setup.sh openvino
 # The node with failpoints can let its models sleep, for the cluster and GPU benchmarks.
 build_node build/bench/assayd-failpoints assay_failpoint
 go build -ldflags -w -o build/bench/ ./cmd/assay ./benchmarks/cmd/bench
 exec build/bench/bench "${common[@]}" -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
   -before-failpoints "$before_failpoints" -variants "${BENCH_VARIANTS:-}" -name "${BENCH_NAME:-}" \
-  -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
+  -openvino "${BENCH_OPENVINO:+$ASSAY_TEST_OPENVINO_LIB}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
   -rounds "${BENCH_ROUNDS:-$rounds}" -turn "${BENCH_TURN:-$turn}"

@@ -54,6 +54,7 @@ func parseFlags(args []string) options {
 	flags.StringVar(&o.config.BeforeCommit, "before-commit", "", "that commit, for the results")
 	flags.StringVar(&o.variants, "variants", "", "further assayd that take turns in the rounds, separated by commas")
 	flags.StringVar(&o.config.Python, "python", "", "Python of an environment that has mosec (default: no mosec)")
+	flags.StringVar(&o.config.OpenVINO, "openvino", "", "libopenvino_c, in which the nodes then run their models")
 	flags.IntVar(&o.config.Rounds, "rounds", 16, "rounds in which each server has its turn")
 	flags.DurationVar(&o.config.Turn, "turn", 2*time.Second, "length of one turn")
 	flags.StringVar(&o.config.Name, "name", "", "ends the names of the results' files")
