@@ -195,7 +195,8 @@ type ProviderOptions struct {
 	CUDA Options `koanf:"cuda"`
 	// Options for WebGPU. The names are enableInt64, preferredLayout and storageBufferCacheMode.
 	WebGPU Options `koanf:"webgpu"`
-	// Options for OpenVINO. The names are num_of_threads and precision.
+	// Options for OpenVINO. The name precision sets the arithmetic of a GPU, and num_of_threads limits the threads for a
+	// lone frame on the CPU.
 	OpenVINO Options `koanf:"openvino"`
 }
 
