@@ -179,7 +179,15 @@ func (c *Coordinator) RecordGap(ctx context.Context, gap inspection.Gap) error {
 	})
 }
 
-// commitEntry commits one entry for Announce or RecordGap, and waits for the outcome. The argument `what` names the
+// RecordUnobserved durably records an unobserved period of a belt, or that such a period has grown.
+func (c *Coordinator) RecordUnobserved(ctx context.Context, p inspection.UnobservedPeriod) error {
+	if err := p.Validate(); err != nil {
+		return fmt.Errorf("record unobserved period of %s: %w", p.Key, err)
+	}
+	return c.commitEntry(ctx, "unobserved period", inspection.Entry{Key: p.Key, Unobserved: &p})
+}
+
+// commitEntry commits one entry that is no frame, and waits for the outcome. The argument `what` names the
 // entry in error messages.
 func (c *Coordinator) commitEntry(ctx context.Context, what string, e inspection.Entry) error {
 	w, err := c.committer.submit([]inspection.Entry{e}, time.Time{})

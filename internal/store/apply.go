@@ -12,6 +12,9 @@ import (
 
 // apply writes one entry of a commit, such as a frame, a later judgement or a report of lost frames.
 func (t *Tx) apply(it *preparedEntry, now time.Time) error {
+	if it.Unobserved != nil {
+		return t.recordUnobserved(it.Unobserved)
+	}
 	if it.Gap == nil {
 		if err := t.applyGap(it, now); err != nil {
 			return err

@@ -34,7 +34,9 @@ func prepare(entries []inspection.Entry) ([]preparedEntry, error) {
 func prepareOne(e *inspection.Entry) (preparedEntry, error) {
 	it := preparedEntry{Entry: e, id: e.Key.ID()}
 	set := 0
-	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Gap != nil, e.Request != nil} {
+	for _, is := range [...]bool{
+		e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Gap != nil, e.Request != nil, e.Unobserved != nil,
+	} {
 		if is {
 			set++
 		}
@@ -43,7 +45,7 @@ func prepareOne(e *inspection.Entry) (preparedEntry, error) {
 	case set != 1:
 		return it, fmt.Errorf(
 			"%w: an entry carries a frame with its judgement, or a judgement, an announcement, "+
-				"a drop or a request alone; this one has %d of them",
+				"a drop, a request or an unobserved period alone; this one has %d of them",
 			inspection.ErrInvalid,
 			set,
 		)
@@ -53,6 +55,8 @@ func prepareOne(e *inspection.Entry) (preparedEntry, error) {
 		return it, e.Gap.Validate()
 	case e.Request != nil:
 		return it, e.Request.Validate()
+	case e.Unobserved != nil:
+		return it, e.Unobserved.Validate()
 	}
 	if err := e.Key.Validate(); err != nil {
 		return it, err

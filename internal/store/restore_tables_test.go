@@ -92,6 +92,12 @@ func TestIntegrationShippedTablesComeBack(t *testing.T) {
 	gap := inspection.Gap{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
 	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Gap: &gap})
 	a.commit(requestAt("A", "NEXT", "1"))
+	a.commit(
+		inspection.Entry{
+			Key:        failed.Key,
+			Unobserved: &inspection.UnobservedPeriod{Key: failed.Key, Reason: "BAD_IMAGE"},
+		},
+	)
 	classified := entryAt("A", "CLASSIFIED", good)
 	classified.Judgement.Regions = crate(0, "banana").Judgement.Regions
 	a.commit(classified)

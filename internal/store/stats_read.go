@@ -59,7 +59,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	if q.By == stats.ByPartClass {
 		tables = append(tables, classStats)
 	}
-	var reads readBatch
+	reads := readUnobserved(q, &sums.Unobserved)
 	tooMany := false
 	for _, table := range tables {
 		reads = append(reads, table.query(q).Cancellable(s.dialect()).then(func(rows []stats.Sum) {

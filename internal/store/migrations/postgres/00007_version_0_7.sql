@@ -33,3 +33,24 @@ CREATE INDEX results_kept ON results (image_node, (CASE WHEN simulated = 1 THEN 
 
 -- A node of 0.6.0 would let parts pass that this version refuses, so such a node must stop using the database.
 UPDATE server SET oldest_version = 7;
+
+-- One row for each time in which a belt was not observed; see inspection.UnobservedPeriod. Times are in microseconds.
+CREATE TABLE unobserved_periods (
+    line       TEXT COLLATE "C" NOT NULL,
+    station    TEXT COLLATE "C" NOT NULL,
+    camera     TEXT COLLATE "C" NOT NULL,
+    session    TEXT COLLATE "C" NOT NULL,
+    number     BIGINT NOT NULL,
+    began      BIGINT NOT NULL,
+    ended      BIGINT NOT NULL,
+    video_time BIGINT,
+    reason     TEXT COLLATE "C" NOT NULL,
+    detail     TEXT COLLATE "C" NOT NULL,
+    recipe     TEXT COLLATE "C" NOT NULL,
+    lot        TEXT COLLATE "C" NOT NULL,
+    change     BIGINT NOT NULL, -- It increases with each new or longer period, and is the cursor of the alarms.
+    PRIMARY KEY (line, station, camera, session, number)
+);
+CREATE INDEX unobserved_periods_ended ON unobserved_periods (ended);
+CREATE INDEX unobserved_periods_change ON unobserved_periods (change);
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON unobserved_periods EXECUTE FUNCTION stamp_change('alarms');

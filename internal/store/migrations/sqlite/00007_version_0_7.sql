@@ -39,3 +39,23 @@ CREATE TABLE sessions (
     generation TEXT    NOT NULL, -- always empty: a node that finds a restored database deletes the sessions
     used       INTEGER NOT NULL
 );
+
+-- One row for each time in which a belt was not observed; see inspection.UnobservedPeriod. Times are in microseconds.
+CREATE TABLE unobserved_periods (
+    line       TEXT    NOT NULL,
+    station    TEXT    NOT NULL,
+    camera     TEXT    NOT NULL,
+    session    TEXT    NOT NULL,
+    number     INTEGER NOT NULL,
+    began      INTEGER NOT NULL,
+    ended      INTEGER NOT NULL,
+    video_time INTEGER,
+    reason     TEXT    NOT NULL,
+    detail     TEXT    NOT NULL,
+    recipe     TEXT    NOT NULL,
+    lot        TEXT    NOT NULL,
+    change     INTEGER NOT NULL, -- It increases with each new or longer period, and is the cursor of the alarms.
+    PRIMARY KEY (line, station, camera, session, number)
+);
+CREATE INDEX unobserved_periods_ended ON unobserved_periods (ended);
+CREATE INDEX unobserved_periods_change ON unobserved_periods (change);
