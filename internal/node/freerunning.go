@@ -40,7 +40,7 @@ type storageRate struct {
 
 // note is called with each frame that has been recorded.
 func (c *freeRunningCameras) note(job *inspection.Job, image inspection.ImageInfo) {
-	if !job.FreeRunning {
+	if !job.FreeRunning || job.Recipe != nil && job.Recipe.Belt != nil { // The frames of a belt are real parts.
 		return
 	}
 	c.mu.Lock()
@@ -84,7 +84,7 @@ func (c *freeRunningCameras) warnings(free uint64) (warnings []inspection.Proble
 		warnings = append(warnings, inspection.Problemf("CAMERA_FILLS_DISK",
 			"camera %s has no trigger, so each of its frames counts as a part. At %s frames/s it stores %s an hour, "+
 				"which would fill the %s of free disk space within a day, and older images would then be deleted: "+
-				"give the camera a trigger, such as trigger: software, or lower its frame rate",
+				"give the camera a trigger, such as trigger: software, teach the product a belt, or lower the frame rate",
 			name, rate, perHour, humanize.IBytes(free)).
 			AtCamera(name).With("rate", rate).With("per_hour", perHour))
 	}

@@ -50,6 +50,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Pipeline:   n.pipeline,
 		Credits:    n.creditsFor,
 		Stamp:      n.stamp,
+		Belts:      belts{n},
 		Catalog:    n.catalog,
 		Versions:   n.versions,
 		JobOrders:  n.jobs,

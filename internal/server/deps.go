@@ -78,6 +78,7 @@ type Certificates interface {
 type Deps struct {
 	// The following fields are used to receive and inspect frames.
 	Pipeline   ingest.Pipeline
+	Belts      ingest.Belts      // Belts serves the cameras over a belt. It may be nil.
 	Stamp      ingest.Stamp      // Stamp sets each frame's calibration and local time. It may be nil.
 	Credits    ingest.Credits    // If Credits is nil, every stream keeps Config.Credits.
 	PeerEngine ingest.Engine     // nil if this node accepts no frames from other nodes

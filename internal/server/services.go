@@ -125,6 +125,7 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 		SharedMemory: w.shared,
 		Credits:      w.deps.Credits,
 		Stamp:        w.deps.Stamp,
+		Belts:        w.deps.Belts,
 		Budget:       budget,
 		Drain:        w.Drain,
 		Errors:       w.Errors,

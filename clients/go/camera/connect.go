@@ -36,6 +36,9 @@ func (s *Stream) run() {
 			return
 		}
 		backoff = min(2*backoff, s.cfg.BackoffMax)
+		if _, b := s.Belt(""); b != nil {
+			backoff = min(backoff, maxBeltBackoff)
+		}
 	}
 }
 
@@ -213,6 +216,9 @@ func (s *Stream) attachLink(l *link) {
 	s.unresponsiveAddr = ""
 	s.stats.Connects++
 	s.applyWelcome(l.welcome)
+	if s.stats.Connects == 1 {
+		s.withdrawWholeFrames()
+	}
 	s.log.Info("connected", "node", l.welcome.GetNode(), "addr", l.addr, "credits", l.credits)
 	s.broadcast()
 }
@@ -222,6 +228,7 @@ func (s *Stream) attachLink(l *link) {
 func (s *Stream) detachLink(l *link, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	l.failBoxRequests()
 	n := 0
 	for _, pending := range s.frames {
 		if pending.link == l {
@@ -291,7 +298,7 @@ func (s *Stream) retire(l *link) {
 // closeIfDrained ends the connection if it has been replaced and has no more frames in flight. The caller must hold
 // Stream.mu.
 func (l *link) closeIfDrained() {
-	if l.retiring && len(l.inFlight) == 0 {
+	if l.retiring && len(l.inFlight)+len(l.boxRequests) == 0 {
 		l.cancel(errFailback)
 	}
 }

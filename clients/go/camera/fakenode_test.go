@@ -36,7 +36,8 @@ type fakeNode struct {
 	// frame is called for each received frame. Returning an error ends the stream. If frame is nil, the node answers
 	// PASS and acknowledges the frame as stored.
 	frame func(c *call, h *assayv1.FrameHeader) error
-	cold  func() bool // cold reports whether the node should claim that its model is still loading. It may be nil.
+	cold  func() bool   // cold reports whether the node should claim that its model is still loading. It may be nil.
+	belt  *assayv1.Belt // belt is that of the recipe "board", or nil.
 	// deaf stops the node from acknowledging the camera's reports of fallback verdicts and dropped frames.
 	deaf bool
 	// alive is the heartbeat interval that the node advertises, or 0 for none. The fake never actually sends a
@@ -53,6 +54,7 @@ type fakeNode struct {
 	got       []delivery
 	announced []*assayv1.Announced
 	dropped   []*assayv1.Dropped
+	periods   []*assayv1.Unobserved
 	over      int // over counts the frames that the camera sent beyond its limit of frames in flight.
 	ends      int // ends counts the streams that the camera closed cleanly.
 	streams   int // streams that are currently open
@@ -153,6 +155,7 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 			Fallback: assayv1.Verdict_VERDICT_REVIEW,
 			Budget:   durationpb.New(n.budget),
 			Ready:    n.cold == nil || !n.cold(),
+			Belt:     n.belt,
 		}
 		w := &assayv1.Welcome{
 			Node:              n.addr,
@@ -197,6 +200,11 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 		n.dropped = append(n.dropped, m.Dropped)
 		n.mu.Unlock()
 		return c.acknowledge(&assayv1.Recorded{Dropped: []uint64{m.Dropped.FirstSeq}})
+	case *assayv1.InspectRequest_Unobserved:
+		n.mu.Lock()
+		n.periods = append(n.periods, m.Unobserved)
+		n.mu.Unlock()
+		return c.acknowledge(&assayv1.Recorded{Unobserved: []uint64{m.Unobserved.Report}})
 	}
 	return status.Error(codes.InvalidArgument, "what is this")
 }

@@ -46,7 +46,8 @@ type link struct {
 	// inFlight maps the sequence number of each unanswered frame to a time limit. If that time passes without an
 	// answer, the connection is considered dead.
 	inFlight     map[uint64]time.Time
-	silentChecks int // silentChecks counts the calls of checkLiveness since the node last sent a message.
+	boxRequests  map[uint64]*boxRequest // boxRequests has the unanswered requests for boxes.
+	silentChecks int                    // silentChecks counts the calls of checkLiveness since the node last sent a message.
 	// retiring is true once a better connection has replaced this one. No new frames are then sent on this link.
 	retiring bool
 	answered bool                 // the link has delivered at least one answer
@@ -70,6 +71,8 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		conn:     conn,
 		shared:   shm.NewPool(addr),
 		inFlight: map[uint64]time.Time{},
+
+		boxRequests: map[uint64]*boxRequest{},
 	}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
 	stopAbort := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
@@ -194,6 +197,9 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 				continue // the frame was dropped
 			}
 		}
+		if request, small := s.nextBoxRequest(l); request != nil {
+			return request, small, true
+		}
 		if s.wait(l.ctx, pause) != nil {
 			return nil, nil, false
 		}
@@ -299,6 +305,10 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 		if i, ok := s.find(seq); ok { // the frame may have been dropped in the meantime
 			s.handleAnswer(s.frames[i], proto.ToAnswer(s.key, m.Answer))
 		}
+	case *assayv1.InspectResponse_Boxes:
+		l.answerBoxRequest(m.Boxes)
+		l.answered = true
+		l.closeIfDrained()
 	case *assayv1.InspectResponse_Credit:
 		l.credits += int(m.Credit.GetFrames())
 	case *assayv1.InspectResponse_Recorded:
@@ -342,6 +352,8 @@ func (s *Stream) applyAssignment(a *assayv1.RecipeAssignment) {
 func (s *Stream) parseLimits(r *assayv1.RecipeSummary) recipeLimits {
 	t := recipeLimits{fallback: proto.ToVerdict(r.GetFallback()), budget: proto.ToDuration(r.GetBudget())}
 	t.camera = inspection.CameraSettings(r.GetCameraSettings())
+	t.name = r.GetName()
+	t.belt = proto.ToBelt(r.GetBelt())
 	if !t.fallback.FallbackVerdict() {
 		t.fallback = inspection.Undetermined
 	}

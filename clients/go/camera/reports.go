@@ -1,6 +1,7 @@
 package camera
 
 import (
+	"slices"
 	"time"
 
 	pb "google.golang.org/protobuf/proto"
@@ -21,11 +22,13 @@ const (
 	reportRetry = 5 * time.Second
 )
 
-// pendingReport is a report from the camera that no node has recorded yet. It contains either the verdict that the line
-// acted on (announced) or a gap.
+// pendingReport is a report from the camera that no node has recorded yet. It contains the verdict that the line
+// acted on (announced), a gap, or an unobserved period.
 type pendingReport struct {
 	announced *assayv1.Announced
 	gap       *inspection.Gap
+	period    *inspection.UnobservedPeriod
+	id        uint64 // id identifies the report of a period.
 	// ticket belongs to the frame whose verdict is being announced. It is nil in a report of dropped frames.
 	ticket  *Ticket
 	takenAt time.Time // earliest possible capture time of the report's first frame
@@ -35,6 +38,11 @@ type pendingReport struct {
 // request builds the message that carries the report to a node. The caller must hold Stream.mu.
 func (report *pendingReport) request(startedAt time.Time) *assayv1.InspectRequest {
 	now := time.Now()
+	if report.period != nil {
+		m := proto.FromUnobserved(*report.period, now)
+		m.Report = report.id
+		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Unobserved{Unobserved: m}}
+	}
 	age := durationpb.New(max(now.Sub(report.takenAt), time.Nanosecond))
 	if report.announced != nil {
 		m := pb.CloneOf(report.announced)
@@ -58,6 +66,8 @@ type reportQueue struct {
 	// gaps contains the reports of dropped frames that were sent but not yet acknowledged. The key is the first dropped
 	// frame's sequence number.
 	gaps map[uint64]*pendingReport
+	// periods contains the reports of unobserved periods that were sent but not yet acknowledged, by their IDs.
+	periods map[uint64]*pendingReport
 	// lastGap is the most recent report of dropped frames. It is nil if that report was evicted from the queue.
 	lastGap *pendingReport
 	// open contains every unacknowledged verdict report, sent or not, keyed by the frame's sequence number.
@@ -68,12 +78,28 @@ func newReportQueue() reportQueue {
 	return reportQueue{
 		announced: map[uint64]*pendingReport{},
 		gaps:      map[uint64]*pendingReport{},
+		periods:   map[uint64]*pendingReport{},
 		open:      map[uint64]*pendingReport{},
 	}
 }
 
 func (q *reportQueue) len() int {
-	return len(q.waiting) + len(q.announced) + len(q.gaps)
+	return len(q.waiting) + q.inFlight()
+}
+
+func (q *reportQueue) inFlight() int { return len(q.announced) + len(q.gaps) + len(q.periods) }
+
+// addUnobserved queues a report of a period. It replaces a report of that period which is still waiting, so that an
+// outage of any length takes one entry. It returns an evicted report, like announce.
+func (q *reportQueue) addUnobserved(id uint64, p inspection.UnobservedPeriod) *pendingReport {
+	for _, waiting := range slices.Backward(q.waiting) {
+		if waiting.period != nil && waiting.period.Key == p.Key {
+			*waiting = pendingReport{period: &p, id: id}
+			return nil
+		}
+	}
+	q.waiting = append(q.waiting, &pendingReport{period: &p, id: id})
+	return q.evictOldest()
 }
 
 // announce queues a report of the verdict that the production line acted on. If the queue is full, announce evicts and
@@ -130,15 +156,18 @@ func (q *reportQueue) evictOldest() *pendingReport {
 
 // next returns the report to send now, or nil.
 func (q *reportQueue) next() *pendingReport {
-	if len(q.waiting) == 0 || len(q.announced)+len(q.gaps) >= maxReportsInFlight {
+	if len(q.waiting) == 0 || q.inFlight() >= maxReportsInFlight {
 		return nil
 	}
 	report := q.waiting[0]
 	q.waiting = q.waiting[1:]
 	report.sent = time.Now()
-	if report.announced != nil {
+	switch {
+	case report.announced != nil:
 		q.announced[report.announced.Seq] = report
-	} else {
+	case report.period != nil:
+		q.periods[report.id] = report
+	default:
 		q.gaps[report.gap.First] = report
 	}
 	return report
@@ -158,6 +187,9 @@ func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 	for _, first := range r.GetDropped() {
 		delete(q.gaps, first)
 	}
+	for _, id := range r.GetUnobserved() {
+		delete(q.periods, id)
+	}
 	return done
 }
 
@@ -165,7 +197,7 @@ func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 // These reports go to the front of the queue.
 func (q *reportQueue) requeueOlderThan(after time.Duration) {
 	var back []*pendingReport
-	for _, sent := range [...]map[uint64]*pendingReport{q.announced, q.gaps} {
+	for _, sent := range [...]map[uint64]*pendingReport{q.announced, q.gaps, q.periods} {
 		for id, report := range sent {
 			if time.Since(report.sent) >= after {
 				delete(sent, id)

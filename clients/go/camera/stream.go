@@ -62,6 +62,7 @@ type Stream struct {
 	warnedAt      time.Time // warnedAt is when a warning in an answer was last logged.
 	stats         Stats
 	alarms        liveAlarms
+	belt          beltState
 }
 
 // Stats contains a stream's counters and the current size of its buffers.
@@ -80,9 +81,11 @@ type Stats struct {
 	PendingReports int
 }
 
-// recipeLimits contains the parts of a recipe that the camera needs: the fallback verdict, the time limit and the
-// camera settings.
+// recipeLimits contains the parts of a recipe that the camera needs: the fallback verdict, the time limit, the
+// camera settings and the belt.
 type recipeLimits struct {
+	name     string
+	belt     *inspection.Belt
 	fallback inspection.Verdict
 	budget   time.Duration
 	camera   inspection.CameraSettings

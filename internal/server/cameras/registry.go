@@ -109,6 +109,8 @@ type Conn struct {
 	// lastMessageAt is when the camera was last heard from. It stays zero for a camera that sends no periodic state
 	// reports.
 	lastMessageAt time.Time
+	// lastBoxRequestAt is when the camera last asked for the boxes of the parts on its belt, or zero.
+	lastBoxRequestAt time.Time
 	// paused is true while the node does not read the stream, because too many image bytes are in flight.
 	paused bool
 }

@@ -53,6 +53,13 @@ func (c *Conn) Touch() {
 	}
 }
 
+// NoteBoxRequest records that the camera has asked for the boxes of the parts on its belt.
+func (c *Conn) NoteBoxRequest() {
+	c.registry.mu.Lock()
+	defer c.registry.mu.Unlock()
+	c.lastBoxRequestAt = time.Now()
+}
+
 // SetPaused records whether the node has stopped reading the camera's stream. The camera's state reports cannot arrive
 // during such a pause, so its silence is no fault.
 func (c *Conn) SetPaused(paused bool) {
@@ -67,6 +74,7 @@ func (c *Conn) SetPaused(paused bool) {
 func (c *Conn) currentReport() inspection.CameraReport {
 	report := c.report
 	report.Live = !c.lastMessageAt.IsZero()
+	report.WatchesBelt = !c.lastBoxRequestAt.IsZero() && time.Since(c.lastBoxRequestAt) <= reportTimeout
 	switch {
 	case len(c.views) > 0: // a camera that has sent a real frame is not simulated, whatever it declared
 		report.Simulated = false

@@ -4,6 +4,9 @@ import (
 	"math"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -44,4 +47,13 @@ func (st *stream) grantCredits(job inspection.Job) {
 		credit := &assayv1.InspectResponse_Credit{Credit: &assayv1.Credit{Frames: uint32(more)}}
 		st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: credit}})
 	}
+}
+
+// takeCredit counts a frame as unanswered. It returns the status that ends the stream if the camera had no credit left.
+func (st *stream) takeCredit(h *assayv1.FrameHeader) error {
+	if n := st.unanswered.Add(1); n > int64(st.credits) {
+		return status.Errorf(codes.FailedPrecondition,
+			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), st.credits)
+	}
+	return nil
 }

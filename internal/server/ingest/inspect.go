@@ -94,6 +94,8 @@ func (st *stream) receiveLoop() error {
 			err = st.receiveAnnounced(m.Announced)
 		case *assayv1.InspectRequest_Dropped:
 			err = st.receiveDropped(m.Dropped)
+		case *assayv1.InspectRequest_Unobserved:
+			err = st.receiveUnobserved(m.Unobserved, received)
 		case *assayv1.InspectRequest_State:
 			st.camera.SetState(sanitizeText(m.State.GetFault()), settingsOf(m.State), m.State.GetAutoBrightness())
 			// State reports are exempt from backpressure, so skip awaitBudget at the end of the loop.
@@ -270,6 +272,7 @@ func (st *stream) newRecipeSummary(r inspection.RecipeStatus) *assayv1.RecipeSum
 		Ready:    r.Warm(),
 
 		CameraSettings: string(r.Recipe.SettingsFor(st.settingsView)),
+		Belt:           proto.FromBelt(r.Recipe.Belt),
 	}
 }
 

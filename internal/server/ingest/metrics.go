@@ -17,6 +17,7 @@ type metrics struct {
 	sharedBytes    prometheus.Counter
 	answers        *prometheus.CounterVec
 	reports        *prometheus.CounterVec
+	boxRequests    *prometheus.CounterVec
 	protocolErrors *prometheus.CounterVec
 }
 
@@ -47,6 +48,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Name: "assay_server_notes_total",
 			Help: "What cameras announced and dropped, by kind and whether it is on disk.",
 		}, []string{"kind", "recorded"}),
+		boxRequests: with.NewCounterVec(prometheus.CounterOpts{
+			Name: "assay_server_box_requests_total",
+			Help: "Requests for the boxes of the parts on a belt, by whether the frame could be searched.",
+		}, []string{"searched"}),
 		protocolErrors: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_protocol_errors_total",
 			Help: "Camera streams that were ended by a protocol error, by gRPC code.",
@@ -60,4 +65,8 @@ func (m *metrics) countAnswer(a inspection.Answer) {
 
 func (m *metrics) countReport(kind string, err error) {
 	m.reports.WithLabelValues(kind, strconv.FormatBool(err == nil)).Inc()
+}
+
+func (m *metrics) countBoxRequest(err error) {
+	m.boxRequests.WithLabelValues(strconv.FormatBool(err == nil)).Inc()
 }

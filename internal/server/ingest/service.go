@@ -102,6 +102,7 @@ type Config struct {
 // Deps are the dependencies of an InspectionService.
 type Deps struct {
 	Pipeline   Pipeline
+	Belts      Belts // If Belts is nil, every request for boxes fails.
 	Catalog    Catalog
 	JobOrders  JobOrders
 	Modes      Modes // If Modes is nil, no station is in setup mode.

@@ -13,9 +13,13 @@ import (
 // receiveFrame accepts a frame from the camera. The image is either part of the gRPC message or in shared memory. An
 // error ends the stream.
 func (st *stream) receiveFrame(frame *assayv1.Frame, inline *inspection.Buffer, received time.Time) error {
+	accept := st.acceptFrame
+	if frame.GetForBoxes() {
+		accept = st.acceptBoxRequest
+	}
 	switch {
 	case frame.GetShared() == nil:
-		return st.acceptFrame(frame.GetHeader(), inline, received)
+		return accept(frame.GetHeader(), inline, received)
 	case inline != nil:
 		inline.Release()
 		return status.Error(codes.InvalidArgument, "a frame has both image and shared: set one")
@@ -25,5 +29,5 @@ func (st *stream) receiveFrame(frame *assayv1.Frame, inline *inspection.Buffer, 
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	st.svc.metrics.sharedBytes.Add(float64(image.Len()))
-	return st.acceptFrame(frame.GetHeader(), image, received)
+	return accept(frame.GetHeader(), image, received)
 }

@@ -263,10 +263,9 @@ func (st *stream) spawn(f func()) bool {
 // frame are reported in the frame's answer instead.
 func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
 	s := st.svc
-	if n := st.unanswered.Add(1); n > int64(st.credits) {
+	if err := st.takeCredit(h); err != nil {
 		image.Release()
-		return status.Errorf(codes.FailedPrecondition,
-			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), st.credits)
+		return err
 	}
 	size := image.Len()
 	tracked := s.deps.Budget.track(ownerOf(st.ctx, st.key), image)

@@ -221,7 +221,7 @@ export const warnings = {
   CAMERA_OTHER_RECIPE: (p: Params) =>
     `The camera ${p.camera} inspects ${p.used}, but the last job order named ${p.ordered}. Correct the job order.`,
   CAMERA_FILLS_DISK: (p: Params) =>
-    `The camera ${p.camera} has no trigger, so each of its images counts as a part. At ${p.rate} images a second it stores ${p.per_hour} an hour, which would fill the disk within a day. Give the camera a trigger on its station’s page, or lower its image rate.`,
+    `The camera ${p.camera} has no trigger, so each of its images counts as a part. At ${p.rate} images a second it stores ${p.per_hour} an hour, which would fill the disk within a day. Give the camera a trigger on its station’s page, teach the product a belt, or lower the image rate.`,
   CAMERA_SENDS_OLD_IMAGES: (p: Params) =>
     `The last image of the camera ${p.camera} is ${p.seconds} s older than usual. Check whether the camera sends old images, or its clock was set.`,
   VIEW_CLAIMED_TWICE:

@@ -181,7 +181,7 @@ export const warnings: typeof en = {
   CAMERA_OTHER_RECIPE: (p) =>
     `相机 ${p.camera} 正在检测 ${p.used}，但最近的作业指定的是 ${p.ordered}。请更正作业。`,
   CAMERA_FILLS_DISK: (p) =>
-    `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发，或降低其拍摄频率。`,
+    `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发、为产品示教传送带，或降低拍摄频率。`,
   CAMERA_SENDS_OLD_IMAGES: (p) =>
     `相机 ${p.camera} 的最新图像比平时滞后 ${p.seconds} 秒。请检查相机是否在发送旧图像，或其时钟是否被调整。`,
   VIEW_CLAIMED_TWICE:
