@@ -76,11 +76,11 @@ type Parts struct {
 // Alarms configures alarms.
 type Alarms struct {
 	// The alarms to raise: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line: line-1, for: 2m}]. On by
-	// default, with their limits: camera_away (for 30s), disk_space (days 7), consumer_failing (for 5m). Off until a
-	// rule names them: consecutive_defects (count 3), repeated_location (count 3, of 10, radius_px 20), late_answers
-	// (count 5, of 100), no_frames (for 5m), frozen_camera (count 3), value_drift (count 15, of 50), not_judged (count
-	// 5), low_yield (of 100, percent 80). line and station narrow a rule. disabled: true turns the kind off there, or
-	// everywhere: {kind: camera_away, disabled: true}.
+	// default, with their limits: camera_away (for 30s), disk_space (days 7), consumer_failing (for 5m), unobserved.
+	// Off until a rule names them: consecutive_defects (count 3), repeated_location (count 3, of 10, radius_px 20),
+	// late_answers (count 5, of 100), no_frames (for 5m), frozen_camera (count 3), value_drift (count 15, of 50),
+	// not_judged (count 5), low_yield (of 100, percent 80). line and station narrow a rule. disabled: true turns the kind
+	// off there, or everywhere: {kind: camera_away, disabled: true}.
 	Rules List[AlarmRule] `koanf:"rules"`
 	// The delay between the end of a problem and the clearing of its alarm. 0 means no delay.
 	ClearAfter time.Duration `koanf:"clear_after"`

@@ -43,7 +43,9 @@ func (n *Node) openAlarms(ctx context.Context) error {
 
 func (n *Node) liveCameras() monitor.Cameras {
 	connected, ended := n.cameras.Live()
+	local, remote := n.cameras.Senders()
 	return monitor.Cameras{
+		Senders:         append(local, remote...),
 		Connected:       connected,
 		Ended:           ended,
 		InSetup:         n.store.InSetup,

@@ -19,8 +19,8 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 		Use:   "alarms",
 		Short: "Show the active alarms, or past ones (--history)",
 		Long: "Show the active alarms. --history shows when alarms were raised and cleared, the latest first.\n" +
-			"camera_away, disk_space and consumer_failing are on by default. The plant's setting alarms.rules\n" +
-			"turns these off, and others on.\n\n" + cli.ExitStatusHelp,
+			"camera_away, disk_space, consumer_failing and unobserved are on by default. The plant's setting\n" +
+			"alarms.rules turns these off, and others on.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay alarms\n" +
 			"  assay alarms --history --line line-1",
 		Args: cli.Args(0, 0, "none"),

@@ -25,6 +25,7 @@ const (
 	ValueDrift         Kind = "value_drift"         // Subject is RECIPE/CAMERA/VIEW/REGION/NAME.
 	NotJudged          Kind = "not_judged"          // Subject is empty.
 	LowYield           Kind = "low_yield"           // Subject is empty.
+	Unobserved         Kind = "unobserved"          // Subject is the camera's name.
 	// ExpiryCorrected has the Subject LOT/EXPIRY/PARTS, with the earlier date and the number of parts that have passed
 	// with it. PARTS is empty if that number is unknown. Acknowledging the alarm also clears it.
 	ExpiryCorrected Kind = "expiry_corrected"
@@ -41,6 +42,7 @@ func Kinds() []Kind {
 		ConsecutiveDefects, RepeatedLocation, LateAnswers, NoFrames, FrozenCamera,
 		DiskSpace, ConsumerFailing, ChallengeOverdue, ChallengeFailed, CameraAway,
 		ValueDrift, NotJudged, LowYield, ExpiryCorrected, RollbackPassesDefects,
+		Unobserved,
 	}
 }
 

@@ -53,12 +53,13 @@ var defaults = map[Kind]Rule{
 	ValueDrift:         {Count: 15, Of: 50},
 	NotJudged:          {Count: 5},
 	LowYield:           {Of: 100, Percent: 80},
+	Unobserved:         {},
 }
 
 // onByDefault lists the kinds of alarm that are enabled without a rule, because their default limits suit every plant.
 // None of these alarms has to read inspection results.
 var onByDefault = []Kind{
-	CameraAway, DiskSpace, ConsumerFailing,
+	CameraAway, DiskSpace, ConsumerFailing, Unobserved,
 }
 
 // Defaults returns the default rule for each configurable kind.
@@ -91,7 +92,7 @@ func (r Rule) isPerStation() bool {
 
 // ReadsResults reports whether evaluating the rule requires reading the recorded results.
 func (r Rule) ReadsResults() bool {
-	return r.isPerStation() && r.Kind != CameraAway && !r.Disabled
+	return r.isPerStation() && r.Kind != CameraAway && r.Kind != Unobserved && !r.Disabled
 }
 
 func (r Rule) validate() error {

@@ -65,7 +65,7 @@ func waitAlarms(n *testutil.Node, kinds ...alarm.Kind) {
 func ruleKinds() []alarm.Kind {
 	return slices.DeleteFunc(alarm.Kinds(), func(k alarm.Kind) bool {
 		return k.HasNoRule() || k == alarm.CameraAway || k == alarm.ValueDrift ||
-			k == alarm.NotJudged || k == alarm.LowYield
+			k == alarm.NotJudged || k == alarm.LowYield || k == alarm.Unobserved
 	})
 }
 

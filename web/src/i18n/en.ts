@@ -684,6 +684,10 @@ export const en = (part: string) => ({
         title: () => 'The first-pass yield is low.',
         hint: 'The tab Line names the reasons.',
       },
+      unobserved: {
+        title: (camera: string) => `Parts may have passed camera ${camera} unseen.`,
+        hint: 'The tab Line lists the times and their causes.',
+      },
       expiry_corrected: {
         title: (lot: string, expiry: string, parts: string) =>
           `The expiry of lot ${lot} was corrected. Parts that passed with ${expiry}: ${parts || 'unknown'}.`,
@@ -887,6 +891,24 @@ export const en = (part: string) => ({
     items: 'Count',
     share: 'Share',
     inParts: 'In this many parts',
+  },
+  unobserved: {
+    title: 'Unobserved periods',
+    summary: (count: number, length: string) =>
+      `The belt was not observed for ${length}, in ${count} period${count === 1 ? '' : 's'}. Parts of these times may be missing from the figures, or be counted twice.`,
+    camera: 'Camera',
+    from: 'From',
+    length: 'Length',
+    cause: 'Cause',
+    latest: (count: number) => `The latest ${count} are shown.`,
+    reasons: {
+      LOST_FRAMES: 'Images were lost',
+      NO_ANSWER: 'No node answered',
+      BAD_IMAGE: 'The image was unusable',
+      TOO_FAST: 'The belt was too fast',
+      REVERSAL: 'The belt ran backwards',
+      FROZEN_CAMERA: 'The camera was frozen',
+    } as Record<string, string | undefined>,
   },
   lotReport: {
     title: 'Lot report',

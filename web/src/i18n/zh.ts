@@ -636,6 +636,10 @@ export const zh = (part: string): Texts => ({
     kinds: {
       not_judged: { title: () => '连续多个工件未判定。', hint: '请在“产线”页查看原因。' },
       low_yield: { title: () => '直通率过低。', hint: '请在“产线”页查看原因。' },
+      unobserved: {
+        title: (camera) => `可能有工件未被相机 ${camera} 看到就已通过。`,
+        hint: '请在“产线”页查看时间和原因。',
+      },
       expiry_corrected: {
         title: (lot, expiry, parts) =>
           `批次 ${lot} 的有效期已更正。按 ${expiry} 通过的工件数：${parts || '未知'}。`,
@@ -828,6 +832,24 @@ export const zh = (part: string): Texts => ({
     items: '数量',
     share: '占比',
     inParts: '所在工件数',
+  },
+  unobserved: {
+    title: '未监视时段',
+    summary: (count, length) =>
+      `传送带有 ${count} 个时段未被监视，共 ${length}。这些时段的工件可能未计入统计，或被重复计数。`,
+    camera: '相机',
+    from: '开始时间',
+    length: '时长',
+    cause: '原因',
+    latest: (count) => `仅显示最近 ${count} 个。`,
+    reasons: {
+      LOST_FRAMES: '图像丢失',
+      NO_ANSWER: '节点无响应',
+      BAD_IMAGE: '图像不可用',
+      TOO_FAST: '传送带过快',
+      REVERSAL: '传送带倒转',
+      FROZEN_CAMERA: '相机画面冻结',
+    },
   },
   lotReport: {
     title: '批次报告',

@@ -19,6 +19,7 @@ import { PartClasses } from './PartClasses.tsx'
 import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
 import { Totals } from './Totals.tsx'
+import { Unobserved } from './Unobserved.tsx'
 import './style.css'
 
 // An operator's page rarely needs the lot report, so it is loaded on demand.
@@ -89,6 +90,7 @@ function Overview({ data, identity }: { data: LineData; identity: ViewProps['ide
         recipes={data.recipes}
         previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}
       />
+      <Unobserved report={data.samples} limit={10} />
       <Losses data={data}>
         {!isOver(data.samples) && <Warnings {...{ line, station }} codes={lightCodes} />}
         <AlarmOffer key={href('', data.filter)} data={data} identity={identity} />

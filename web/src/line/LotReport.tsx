@@ -22,6 +22,7 @@ import { Losses } from './Losses.tsx'
 import { PartClasses } from './PartClasses.tsx'
 import { PlainTable } from './PlainTable.tsx'
 import { Totals } from './Totals.tsx'
+import { Unobserved } from './Unobserved.tsx'
 
 /** Milliseconds. */
 const pollInterval = 60_000
@@ -61,7 +62,8 @@ async function loadLot(filter: LotName) {
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
   const [counts, losses, classes, sorted, { recipes }, held, waiting, measured] = await Promise.all(
     [
-      stats({ ...all, by: 'station' }),
+      // An unobserved period of the lot can begin long after its last part.
+      stats({ ...all, to: quarter(Math.max(...times), 96), by: 'station' }),
       stats({ ...all, by: 'named_reason' }),
       stats({ ...all, by: 'class' }),
       stats({ ...all, by: 'part_class' }),
@@ -158,6 +160,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   return (
     <>
       <Totals figures={lot.counts.total} filter={lot.filter} recipes={lot.recipes} />
+      <Unobserved report={lot.counts} />
       <Section title={text.counts}>
         <PlainTable
           titles={[

@@ -13,6 +13,8 @@ import (
 // because they report no state.
 type Cameras struct {
 	Connected []inspection.CameraConn // the cameras connected to any node
+	// Senders lists all cameras on any node, including those that report no state.
+	Senders []inspection.CameraConn
 	// Ended lists the camera sessions that recently disconnected from this node in an orderly way.
 	Ended []inspection.FrameKey
 	// InSetup reports whether a station is in setup mode, in which its cameras are being mounted and aimed.

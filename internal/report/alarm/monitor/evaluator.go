@@ -38,6 +38,8 @@ type state struct {
 	// the cause has been gone.
 	Resolved map[string]time.Duration `json:"Resolved"`
 
+	Unobserved unobservedState `json:"Unobserved,omitzero"`
+
 	// ImagesPerDay and DatabasePerDay are the growth rates, in bytes per day, that last triggered the disk alarm.
 	ImagesPerDay   int64 `json:"ImagesPerDay"`
 	DatabasePerDay int64 `json:"DatabasePerDay"`
@@ -80,6 +82,8 @@ type evaluator struct {
 	// version is what Sources.Version returned just before the database was last read. The next read can be skipped
 	// until Sources.Version returns something else.
 	version string
+	// unobservedVersion is like `version`, for the unobserved periods.
+	unobservedVersion string
 }
 
 // step evaluates the rules once, and records any alarms that were raised or cleared. The argument `elapsed` is the time
@@ -147,6 +151,7 @@ func (e *evaluator) sync(ctx context.Context) error {
 		e.saved = c
 		e.age = 0
 		e.pending = nil
+		e.unobservedVersion = ""
 		e.state = newState()
 		if err := json.Unmarshal([]byte(c.State), &e.state); err != nil && c.State != "" {
 			e.m.log.Error("the saved state of the alarms cannot be read: active alarms stay, and counting starts anew",

@@ -11,8 +11,13 @@ import (
 
 // checkLines evaluates the cluster-wide alarm rules, which cover cameras, stations and message delivery.
 func (m *Monitor) checkLines(ctx context.Context, e *evaluator, elapsed time.Duration) error {
-	e.checkCameras(m.src.Cameras(), elapsed)
+	cameras := m.src.Cameras()
+	e.checkCameras(cameras, elapsed)
+	if err := m.checkUnobserved(ctx, e, elapsed); err != nil {
+		return err
+	}
 	if slices.ContainsFunc(e.rules, alarm.Rule.ReadsResults) {
+		e.noteWatchedBelts(cameras.Senders)
 		caughtUp, err := m.readActivity(ctx, e)
 		// Look for silent stations only if the monitor has read all results and the node can record new ones. Otherwise
 		// a busy station could appear silent.

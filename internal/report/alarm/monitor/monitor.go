@@ -41,6 +41,7 @@ type Store interface {
 	LastRevision(ctx context.Context) (uint64, error)
 	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
 	ChangedOutcomes(ctx context.Context, after, upTo uint64) ([]store.RunOutcome, error)
+	ChangedUnobserved(ctx context.Context, after int64) ([]store.UnobservedChange, error)
 	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
 	KnownNodes(ctx context.Context) ([]string, error)
 	WallClock() time.Time

@@ -167,6 +167,10 @@ export const en = {
         when: (l: Limits) =>
           `The last ${l.count} values of a characteristic have moved 40 % of the way from its first ${l.of} to a limit.`,
       },
+      unobserved: {
+        name: 'Unobserved belt',
+        when: () => 'Parts on a belt may have passed the camera unseen, or twice.',
+      },
       frozen_camera: {
         name: 'Frozen camera',
         when: (l: Limits) => `A camera repeats its image ${l.count} times.`,

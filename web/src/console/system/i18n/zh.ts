@@ -154,6 +154,7 @@ export const zh: typeof en = {
         name: '测量值漂移',
         when: (l) => `某特性最近 ${l.count} 个值相对最初 ${l.of} 个值，已向限值偏移 40 %。`,
       },
+      unobserved: { name: '传送带未监视', when: () => '传送带上的工件可能漏检或被重复计数。' },
       frozen_camera: { name: '图像冻结', when: (l) => `相机重复发送同一图像 ${l.count} 次。` },
     },
   },
