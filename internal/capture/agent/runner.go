@@ -87,8 +87,9 @@ func (r *runner) run(ctx context.Context, client Client) error {
 	background.Go(func() { r.supervise(ctx, cancel) })
 	// Ignore the errors from Run and Close. Camera errors are already logged by r.Next, and dropped frames are counted
 	// below.
-	_ = s.Run(ctx, r, r.recordOutcome)
-	_ = r.Close()
+	parts := r.partsOf(s)
+	_ = s.Run(ctx, parts, r.recordOutcome)
+	_ = parts.Close()
 	r.claims.release(r)
 	_ = s.Close(ctx)
 	if r.retired.Err() == nil {

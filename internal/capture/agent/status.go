@@ -197,6 +197,8 @@ func (r *runner) fault() string {
 		return string(Stopped)
 	case now.State != "":
 		return now.Fault()
+	case r.hasTriggerOverBelt():
+		return triggerOverBelt
 	case in.stats != nil:
 		return in.stats().Fault()
 	}

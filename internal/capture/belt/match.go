@@ -55,7 +55,9 @@ func (g geometry) newPair(k *track, box int, s sighting) pair {
 // distance returns how far the box lies from the track after a shift of the belt, in sizes of the part.
 func (p pair) distance(shift float64) float64 {
 	along, across := p.track.motion(shift)
-	return math.Hypot((p.along-along)/p.length, (p.across-across)/p.width)
+	along = (p.along - along) / p.length
+	across = (p.across - across) / p.width
+	return math.Sqrt(along*along + across*across)
 }
 
 // shift returns the shift of the belt that lays the track on the box.

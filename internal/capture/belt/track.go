@@ -37,10 +37,11 @@ func (k *track) coast(shift float64) {
 
 // follow moves the track onto its box `s`, which is that of the pair p.
 func (k *track) follow(p pair, s sighting, shift, partLength float64) {
-	if k.missed == 0 && !k.isCut() && !s.isCut() {
-		// This is a normalised least-mean-squares step. It learns nothing from the jitter of a belt that stands still.
+	// Learn nothing from the jitter of a belt that stands still.
+	if k.missed == 0 && !k.isCut() && !s.isCut() && math.Abs(shift) > partLength/12 {
+		// This is a normalised least-mean-squares step.
 		along, across := k.motion(shift)
-		rate := 0.25 * shift / (shift*shift + partLength*partLength/100)
+		rate := 0.2 * shift / (shift*shift + partLength*partLength/25)
 		k.slipAlong = min(max(k.slipAlong+rate*(p.along-along), -0.5), 2)
 		k.slipAcross = min(max(k.slipAcross+rate*(p.across-across), -1), 1)
 	}

@@ -14,6 +14,14 @@ import (
 // hide that noise for some seconds.
 const frozenAfter = 10 * time.Second
 
+var (
+	frozenCause   = cause{inspection.UnobservedFrozen, "the camera repeats one image: restart the camera or its driver"}
+	reversalCause = cause{
+		inspection.UnobservedReversal,
+		"the belt ran backwards until counted parts had left the image",
+	}
+)
+
 // Observation is what the detector has found in one frame.
 type Observation struct {
 	// Time is when the frame was taken, from any origin. If it goes back, the tracker starts anew, as for another video.
@@ -65,13 +73,15 @@ type Tracker struct {
 	isFollowing bool
 	// gap says why the frames since seenAt have no boxes. It is zero if there is no such frame.
 	gap cause
-	// wasUnexplained is true if the boxes of the last frame did not fit the tracks.
-	wasUnexplained bool
+	// wasUnexplained is true if the boxes of the last frame did not fit the tracks, and wasAmbiguous is true if they
+	// fitted in two ways.
+	wasUnexplained, wasAmbiguous bool
 
 	speed    float64 // px per second
 	hasSpeed bool
 	// position is how far the belt was seen to move since the tracks were started, and `farthest` is its maximum.
 	position, farthest float64
+	turnedAt           time.Duration // turnedAt is when the belt was last at its farthest position.
 	// A counted part that runs backwards out of the view will return as a new one. isRewound is then true until the belt
 	// has moved clearly beyond rewoundFrom, the position at which it had turned.
 	isRewound   bool
@@ -117,7 +127,7 @@ func (t *Tracker) Tracks() []Track {
 // Step takes the boxes of the next frame.
 func (t *Tracker) Step(o Observation) Events {
 	t.setTime(o.Time)
-	if o.IsRepeated && t.gap == (cause{}) || o.IsRepeated && t.gap.reason == inspection.UnobservedFrozen {
+	if o.IsRepeated && (t.gap == cause{} || t.gap == frozenCause) {
 		t.stepRepeated(o.Time)
 		return t.takeEvents()
 	}
@@ -232,8 +242,6 @@ func (t *Tracker) stepRepeated(now time.Duration) {
 	}
 }
 
-var frozenCause = cause{inspection.UnobservedFrozen, "the camera repeats one image: restart the camera or its driver"}
-
 // giveUpTracks forgets all parts. Those behind the line without a record become unjudged, because they crossed it before
 // the doubt began.
 func (t *Tracker) giveUpTracks() {
@@ -261,8 +269,8 @@ func (t *Tracker) partOf(k *track) Part {
 func (t *Tracker) start(boxes []sighting) {
 	t.isFollowing = true
 	t.wasUnexplained = false
-	t.isRewound = t.isRewound && t.farthest-t.position > t.partLength
-	t.position, t.farthest, t.rewoundFrom = 0, 0, 0
+	t.isRewound = false
+	t.position, t.farthest, t.turnedAt = 0, 0, t.latest
 	for _, s := range boxes {
 		t.addTrack(s)
 	}
@@ -299,6 +307,9 @@ func (t *Tracker) follow(boxes []sighting, now time.Duration) {
 		t.measureSpeed(m.shift / elapsed.Seconds())
 		t.position += m.shift
 		t.farthest = max(t.farthest, t.position)
+		if t.farthest-t.position < t.partLength/10 {
+			t.turnedAt = now
+		}
 		if math.Abs(m.shift) > t.partLength/2 && math.Abs(t.speed) > 1.1*t.belt.MaxSpeed {
 			t.noteDoubt(t.seenAt, now, t.tooFast())
 		}
@@ -328,7 +339,11 @@ func (t *Tracker) checkMatch(m match, boxes []sighting, now time.Duration) bool 
 	isUnexplained := !t.explains(m, t.tracks, boxes)
 	// In a single frame among good ones, the detector is more likely to be wrong than the tracks.
 	isLost := isUnexplained && (afterRepeats || afterGap || t.wasUnexplained)
-	if isLost || m.isAmbiguous && !afterRepeats {
+	isAmbiguous := m.isAmbiguous && !afterRepeats
+	// A wrong guess would count parts twice. But if every frame is ambiguous, guessing is better than judging no part.
+	isLost = isLost || isAmbiguous && !t.wasAmbiguous
+	t.wasAmbiguous = isAmbiguous
+	if isLost || isAmbiguous {
 		from := t.changedAt
 		if t.wasUnexplained {
 			from -= now - t.seenAt
@@ -384,7 +399,8 @@ func (t *Tracker) dropTracks() {
 			t.noteUnjudged(k)
 		case k.front > t.view.back:
 			kept = append(kept, k)
-		case k.isDone:
+		case k.isDone && !t.isRewound:
+			t.noteDoubt(t.turnedAt, t.latest, reversalCause)
 			t.isRewound = true
 			t.rewoundFrom = t.farthest
 		}
@@ -399,10 +415,7 @@ func (t *Tracker) checkReversal(m match, now time.Duration) {
 		t.isRewound = false
 	}
 	if t.isRewound && len(t.tracks) > 0 && (math.Abs(m.shift) > t.partLength/shiftsPerLength || t.isAnyDue()) {
-		t.noteDoubt(t.seenAt, now, cause{
-			inspection.UnobservedReversal,
-			"the belt ran backwards until counted parts had left the image",
-		})
+		t.noteDoubt(t.seenAt, now, reversalCause)
 	}
 }
 
@@ -423,8 +436,9 @@ func (t *Tracker) judgeTracks() {
 			continue
 		}
 		k.isDone = true
-		// After a long reversal, the parts that cross before the belt is back have their record already.
-		isBack := t.isRewound && t.rewoundFrom-t.position > t.partLength/2
+		// After a long reversal, the parts that cross before the belt is back have their record already. The margin
+		// errs towards a missing record, because that part then lies within the period.
+		isBack := t.isRewound && t.position-(k.centre()-t.line) < t.rewoundFrom+t.partLength/2
 		hasTwin := slices.ContainsFunc(t.tracks, func(o *track) bool {
 			return o.isDone && o.missed == 0 && k.showsSamePart(o)
 		})

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/belt"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -42,7 +44,7 @@ func Command(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer source.Close()
+			defer func() { _ = source.Close() }() // The variable may get a wrapper below.
 			drop, err := camera.ParsePolicy(policy)
 			if err != nil {
 				return fmt.Errorf("%w: --policy: %w", usage.Err, err)
@@ -50,27 +52,25 @@ func Command(a *cli.App) *cobra.Command {
 			if cam.Recipe == "" && src.NeedsRecipe() && !a.HasJobOrder(cmd.Context(), cam) {
 				return a.MissingRecipeError(cmd.Context(), cam)
 			}
+			var isFreeRunning bool
 			s, err := a.OpenStream(cmd.Context(), cam, func(c *camera.StreamConfig) {
 				c.Policy = drop
 				c.MaxFrames = limits.MaxFrames
 				c.MaxBytes = limits.MaxBytes
 				c.Simulated = simulated
 				src.Declare(c)
+				isFreeRunning = c.FreeRunning
 			})
 			if err != nil {
 				return err
 			}
-			err = runSource(
-				cmd.Context(),
-				a,
-				s,
-				cli.OverrideSource{
-					Source:    source,
-					Budget:    cam.Budget,
-					Simulated: simulated,
-				},
-				quiet,
-			)
+			source = cli.OverrideSource{Source: source, Budget: cam.Budget, Simulated: simulated}
+			periods := unobservedPeriods{}
+			if isFreeRunning {
+				notePeriod := func(p inspection.UnobservedPeriod) { periods.note(p, os.Stderr) }
+				source = belt.NewSource(source, s, belt.Config{Live: src.Live(), OnPeriod: notePeriod})
+			}
+			err = runSource(cmd.Context(), a, s, source, periods, quiet)
 			printCameraStats(src.Camera)
 			if src.Folder != nil {
 				cli.PrintSkipped(args[0], src.Folder.Skipped())
@@ -101,6 +101,7 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
 	"--genicam acquires from a GigE Vision or USB3 Vision camera, under the recipe's budget. A lost or\n" +
 	"incomplete frame is recorded as a gap. See docs/how-to/cameras.md.\n\n" +
+	"If the product has a belt, a video or a camera without a trigger sends one window for each part.\n\n" +
 	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n" +
 	"A warning says if an image turns white or black, or uses less than an eighth of the levels.\n\n" +
 	"A height map is a signed or float TIFF, or an image of more than 8 bits with a value for missing\n" +
@@ -111,11 +112,18 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 	"budget applies, as on a line. --budget overrides both.\n\n" +
 	"Lot, work order, product and recipe default to the station's current job order ('assay job').\n\n" +
 	"Exit status: 0 every frame was judged and recorded, 1 an error, 2 wrong usage, 3 some\n" +
-	"frames were not judged or recorded."
+	"frames were not judged or recorded, or a belt was unobserved."
 
 // runSource sends every image from src to the node, and prints each verdict followed by a summary.
-func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.OverrideSource, quiet bool) error {
-	bar := cli.Progress(src.Len(), "stream")
+func runSource(
+	ctx context.Context,
+	a *cli.App,
+	s *camera.Stream,
+	src camera.Source,
+	periods unobservedPeriods,
+	quiet bool,
+) error {
+	bar := cli.Progress(cli.OverrideSource{Source: src}.Len(), "stream")
 	if !quiet && term.IsTerminal(int(os.Stdout.Fd())) {
 		bar = cli.NoProgress() // Hide the progress bar, because a row is printed for each frame anyway.
 	}
@@ -151,7 +159,11 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 	}
 	sum.Finish()
 	if a.JSON {
-		if jsonErr := a.PrintJSON(map[string]any{"summary": sum}); jsonErr != nil {
+		last := map[string]any{"summary": sum}
+		if len(periods) > 0 {
+			last["unobserved"] = periods.forJSON()
+		}
+		if jsonErr := a.PrintJSON(last); jsonErr != nil {
 			return jsonErr
 		}
 	} else {
@@ -161,7 +173,7 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 	if err != nil && !interrupted {
 		return err
 	}
-	return sum.Check()
+	return cmp.Or(periods.check(), sum.Check())
 }
 
 // nameContradictsCode reports whether the serial taken from an image's file name differs from the serial that the node
