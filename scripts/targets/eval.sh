@@ -65,6 +65,11 @@ choice_objects() { # A detector and a second model on its boxes, through a node 
   evaluate eval_objects.py
 }
 
+choice_belt() { # One record for each part on real and rendered belts; needs ffmpeg (ARGS="--rows videos --videos DIR")
+  make -s build
+  evaluate eval_belt.py "${arguments[@]}"
+}
+
 choice_codes() { # Real and generated codes, read through a node
   make -s codes
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
