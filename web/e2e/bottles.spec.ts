@@ -58,6 +58,8 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await name('level', {
       'too low': 'Underfilled',
       'too high': 'Overfilled',
+      'the box is full': 'Brim full',
+      'the box is empty': 'Underfilled',
       'not found': 'Wrong level',
     })
     await review.screenshot('bottles-level')
@@ -106,7 +108,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await expect(losses.getByRole('listitem').first()).toContainText('Cap missing')
     for (const card of [losses, page.locator('.line-pareto')]) {
       await expect(card).toContainText('Underfilled')
-      await expect(card).toContainText('Wrong level')
+      await expect(card).toContainText('Brim full')
     }
     await review.screenshot('bottles-line')
   })

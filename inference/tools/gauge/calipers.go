@@ -142,7 +142,9 @@ func (g *checker) Judge(o inspection.Observation) inspection.ToolResult {
 	r.Edges = m.edges
 	r.Warning = m.warning
 	if m.missing != "" {
-		r.Defects = []inspection.RegionDefect{{Class: inspection.ClassEdgeNotFound, Detail: m.missing}}
+		fill := g.fillOf(m.found)
+		detail := cmp.Or(fillDetails[fill], m.missing)
+		r.Defects = []inspection.RegionDefect{{Class: inspection.ClassEdgeNotFound, Detail: detail, Fill: fill}}
 	} else if err := g.addMeasurements(&r, o.PxPerMM); err != nil {
 		r.Refuse(problemOf(err))
 	}

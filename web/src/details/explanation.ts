@@ -1,6 +1,12 @@
 // Explains a verdict to an operator.
 import { displayName } from '../auth/api.ts'
-import { builtInLabel, regionLabel, type Language, type Texts } from '../i18n/index.ts'
+import {
+  builtInLabel,
+  classLabelOf,
+  regionLabel,
+  type Language,
+  type Texts,
+} from '../i18n/index.ts'
 import { describeProblem, finestCode, type Problem } from '../problems/sentence.ts'
 import {
   counts,
@@ -80,7 +86,7 @@ export function describeDefect(
     const detail = value ? inRegion(region, formatFailure(value, t), t) : regionLabel(t, region)
     return t.valueIn(labelOf(kind), detail)
   }
-  let text = kind === defect.class ? labelOf(kind) : builtInLabel(defect.class, t)
+  let text = kind === defect.class ? labelOf(kind) : classLabelOf(defect, t)
   if (value) {
     text = formatFailure(value, t)
   } else if (count) {

@@ -35,11 +35,18 @@ export function formatReading({ name, number, unit, text }: ToolValue, t?: Texts
 export const formatValue = (value: ToolValue, t: Texts) =>
   `${formatReading(value, t)} ${formatLimits(value, t)}`.trim()
 
+/** "Diameter 4.02 mm". A position outside its limits also says on which side, because its number does not show that. */
+export function formatNamedReading(value: ToolValue, t: Texts): string {
+  const reading = `${valueName(value.name, t)} ${formatReading(value)}`
+  if (value.name !== 'position' || !isOutside(value)) return reading
+  return value.number! < (value.min ?? -Infinity) ? t.tooLow(reading) : t.tooHigh(reading)
+}
+
 /** "Edge deviation 0.29 mm, limit 0.08", with the limit that a failed value has crossed. */
 export function formatFailure(value: ToolValue, t: Texts): string {
   const { number = 0, min, max } = value
   const limit = min !== undefined && number < min ? min : max
-  const reading = `${valueName(value.name, t)} ${formatReading(value)}`
+  const reading = formatNamedReading(value, t)
   return limit === undefined ? reading : t.withLimit(reading, limit)
 }
 

@@ -33,10 +33,16 @@ export function pickLabel(
   return (tag && labels?.[tag]) || fallback
 }
 
+/** The built-in label of a defect's class, without its region. A level that was not found says on which side it lies. */
+export const classLabelOf = (defect: { class: string; fill?: string }, t: Texts) =>
+  defect.class === 'edge_not_found' && defect.fill
+    ? lookUp(t.fills, defect.fill)
+    : lookUp({ ...t.builtInClasses, ...t.commonClasses }, defect.class)
+
 /** The label of a class or kind that the node calls or the page offers, or else the name. */
 export function builtInLabel(kind: string, t: Texts): string {
-  const { class: name, region = '', value } = parseKind(kind)
-  const label = lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
+  const { region = '', value, class: name } = parseKind(kind)
+  const label = classLabelOf(parseKind(kind), t)
   if (!value) return region ? t.valueIn(label, regionLabel(t, region)) : label
   const describe = name === 'above_limit' ? t.failedValue.above : t.failedValue.below
   return describe(valueName(value, t), regionLabel(t, region))

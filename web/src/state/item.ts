@@ -54,6 +54,8 @@ export interface CalledDefect {
   templateBox?: wire.Box
   region: string
   tool: string
+  /** Says whether the box of a level that was not found is full or empty. */
+  fill?: string
   /** Set if the defect is a wrong count. */
   count?: wire.WrongCount
   /** Set if a classifier has called the defect, so that an operator can give the region its class. */
@@ -257,6 +259,7 @@ function toCalledDefect(
     templateBox: defect.templateBox ?? undefined,
     region: defect.region,
     tool: defect.tool,
+    fill: defect.fill,
     count: defect.count ?? undefined,
     classEvidence: classEvidenceOf(defect, judgement),
     unit: defect.unit,

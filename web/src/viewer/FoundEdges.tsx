@@ -1,5 +1,11 @@
 import { useApp } from '../app/context.ts'
-import { failingFirst, formatReading, hasLimits, isOutside, valueName } from '../details/values.ts'
+import {
+  failingFirst,
+  formatNamedReading,
+  formatReading,
+  hasLimits,
+  isOutside,
+} from '../details/values.ts'
 import type { RegionResult } from '../wire.gen.ts'
 import { imageToPane, type Point } from './geometry.ts'
 import { labelFor } from './labels.ts'
@@ -29,9 +35,7 @@ export function FoundEdges({ regions, viewport }: { regions: RegionResult[]; vie
         {outline && <path d={outline} className="edge" data-testid="edge" />}
         {value && box && (
           <text {...labelFor('value', imageToPane(transform, box, paneSize))}>
-            {isOutside(value)
-              ? `${valueName(value.name, t)} ${formatReading(value)}`
-              : formatReading(value)}
+            {isOutside(value) ? formatNamedReading(value, t) : formatReading(value)}
           </text>
         )}
       </g>

@@ -4,7 +4,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
-import { builtInLabel, formatTime, placeLabel, regionLabel } from '../../i18n/index.ts'
+import { classLabelOf, formatTime, placeLabel, regionLabel } from '../../i18n/index.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { asDecided } from '../../state/decided.ts'
 import { faultName } from '../../state/faults.ts'
@@ -124,9 +124,7 @@ function Causes({ recipe, result }: { recipe: Recipe; result: Result }) {
   const others = regions.filter((it) => !failing.includes(it) && it.values.some(isMainValue))
   const found = defects
     .filter((it) => named(it) || !failing.some(({ name }) => name === it.region))
-    .map((it) =>
-      [placeLabel(t, it), named(it) || builtInLabel(it.class, t)].filter(Boolean).join(': '),
-    )
+    .map((it) => [placeLabel(t, it), named(it) || classLabelOf(it, t)].filter(Boolean).join(': '))
   const isUnexplained = verdictOf(result) !== 'PASS' && found.length + failing.length === 0
   return (
     <>

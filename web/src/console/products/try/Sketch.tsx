@@ -1,9 +1,10 @@
 // What the tools and models have found in a tried image, drawn over that image.
 import { useMemo } from 'react'
 import { useApp } from '../../../app/context.ts'
-import { formatReading, isOutside, valueName } from '../../../details/values.ts'
-import { builtInLabel } from '../../../i18n/index.ts'
+import { formatNamedReading, isOutside } from '../../../details/values.ts'
+import { builtInLabel, classLabelOf } from '../../../i18n/index.ts'
 import { faultName } from '../../../state/faults.ts'
+import { kindOf } from '../../../state/kind.ts'
 import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { applyColormap } from '../../../viewer/colormap.ts'
 import { detectedParts } from '../../../viewer/detectedParts.ts'
@@ -135,8 +136,8 @@ export function Sketch(props: { response: TryImageResponse; viewport: Viewport; 
           >
             <Outline points={toPoints(viewport, corners)} />
             <text {...labelFor('defect', rect)}>
-              {faultName(response, defect.class, language, defect.tool) ||
-                builtInLabel(defect.class, t) + score}
+              {faultName(response, kindOf(defect), language, defect.tool) ||
+                classLabelOf(defect, t) + score}
             </text>
           </g>
         )
@@ -198,7 +199,7 @@ function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewpor
           <circle className="halo" cx={x} cy={y} r={16} />
           <circle className="line" cx={x} cy={y} r={16} />
           <text {...labelFor('defect', { x: x - 16, y: y - 16, width: 32, height: 32 })}>
-            {`${valueName(label, t)} ${formatReading(value)}`}
+            {formatNamedReading(value, t)}
           </text>
         </g>
       )

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { causeIn } from '../../../details/explanation.ts'
 import { isMainValue } from '../../../details/values.ts'
-import { builtInLabel } from '../../../i18n/index.ts'
+import { classLabelOf } from '../../../i18n/index.ts'
 import { NodeText } from '../../../problems/NodeText.tsx'
 import { inPageWords } from '../../../problems/pageWords.ts'
 import { ProblemText } from '../../../problems/ProblemText.tsx'
@@ -189,7 +189,7 @@ export function Findings(props: {
     defects
       .toReversed() // the worst defect of a class is its first
       .map((d) => [
-        named(d) || builtInLabel(d.class, t) + (d.count ? `: ${d.count.class}` : ''),
+        named(d) || classLabelOf(d, t) + (d.count ? `: ${d.count.class}` : ''),
         d.verdict,
       ]),
   )

@@ -60,7 +60,13 @@ export default {
     ...greyPaths.map((it) => it.join('.')),
     ...searchKeys.flatMap((key) => [key, ...features.map((it) => `${it}.${key}`)]),
   ],
-  faults: () => ['too_low', 'too_high', 'not_found'],
+  faults: ({ gauge }) => {
+    // Only a level, which is searched for upwards or downwards, can have a full or an empty box.
+    const { measure, direction_deg: degrees } = gauge as Recipe
+    const isUpright = Math.abs(Math.sin((Number(degrees) * Math.PI) / 180)) > Math.SQRT1_2
+    const ofLevel = measure === 'position' && isUpright ? (['full', 'empty'] as const) : []
+    return ['too_low', 'too_high', ...ofLevel, 'not_found']
+  },
   values: ({ values }, tool) => {
     const hidden = inspects(tool.gauge as Recipe) ? [...localSizes, 'agreement'] : localSizes
     return values.filter((it) => !hidden.includes(it.name) || isOutside(it))
