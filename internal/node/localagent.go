@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/proto"
 )
 
 // agentRestartPause is the delay before the node's camera agent is restarted after it exits.
@@ -20,10 +23,6 @@ const agentRestartPause = 5 * time.Second
 // runWithAgent is like Run, but also runs a camera agent as a child process, in n.agentDir. On a restored node, the
 // agent starts after the takeover. The agent stops before the node, so that its last frames are recorded.
 func (n *Node) runWithAgent(ctx context.Context) error {
-	if n.cfg.RequiresAuth(n.cfg.Listen.GRPC) {
-		return fmt.Errorf("--cameras: %s requires a credential: run 'assay --as FILE cameras run' beside the node",
-			n.cfg.Listen.GRPC)
-	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -50,8 +49,13 @@ func (n *Node) runWithAgent(ctx context.Context) error {
 		if err := backup.InstallCameras(n.cfg.Node.DataDir, n.agentDir); err != nil {
 			n.log.Error("the backup's cameras cannot be installed", "error", err)
 		}
+		credential := proto.Credential{
+			Addresses: []string{n.server.AgentAddr()},
+			Key:       n.access.NewAgentKey(),
+			Plain:     true,
+		}
 		for again := true; again; again = syncutil.Sleep(agentCtx, agentRestartPause) {
-			if err := n.runAgent(agentCtx, program); agentCtx.Err() == nil {
+			if err := n.runAgent(agentCtx, program, credential); agentCtx.Err() == nil {
 				n.log.Error("the camera agent has ended, and is started again", "error", err)
 			}
 		}
@@ -61,12 +65,21 @@ func (n *Node) runWithAgent(ctx context.Context) error {
 
 // runAgent runs the camera agent until ctx is done. The agent exits when its standard input closes, so it also stops if
 // the node is killed.
-func (n *Node) runAgent(ctx context.Context, program string) error {
+func (n *Node) runAgent(ctx context.Context, program string, credential proto.Credential) error {
+	// The credential goes through a pipe, so that it appears in no file and in no list of processes.
+	pipe, sender, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer pipe.Close()
+	if err := errors.Join(json.NewEncoder(sender).Encode(credential), sender.Close()); err != nil {
+		return err
+	}
 	agent := exec.CommandContext(
 		ctx,
 		program,
-		"--addr",
-		n.GRPCAddr(),
+		"--as",
+		"/dev/fd/3", // This is the first of agent.ExtraFiles.
 		fmt.Sprint("--json=", n.cfg.Log.Format == "json"),
 		"cameras",
 		"run",
@@ -76,8 +89,7 @@ func (n *Node) runAgent(ctx context.Context, program string) error {
 		"--config",
 		filepath.Join(n.agentDir, backup.CamerasFile),
 	)
-	// Clear any credential inherited from the environment, because it would be meant for another node.
-	agent.Env = append(os.Environ(), "ASSAY_CREDENTIAL=")
+	agent.ExtraFiles = []*os.File{pipe}
 	agent.Stderr = os.Stderr
 	// Give the agent its own process group, so that Ctrl-C reaches only the node.
 	agent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

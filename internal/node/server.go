@@ -43,6 +43,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	}
 	sc := serverConfig(n.cfg)
 	sc.Control = n.controlSocket()
+	sc.AgentPort = n.agentDir != ""
 	if err := configureProxy(&sc.Proxy, n.cfg); err != nil {
 		return err
 	}

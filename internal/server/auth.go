@@ -75,6 +75,9 @@ const (
 	// loopbackOrPeerListener is the loopback port of a cluster node. Plain-text callers are treated as local, and TLS
 	// callers must authenticate.
 	loopbackOrPeerListener
+	// agentListener is the loopback port for the node's own camera agent, and requires a key for each call. It has no
+	// TLS, because a plant's own certificate does not name a loopback address.
+	agentListener
 )
 
 // cameraSocketName is the user name given to callers that connect to the cameras' Unix socket (listen.socket) without
@@ -144,6 +147,8 @@ func (h handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 		if first[0] != tlsHandshakeRecord {
 			return tagged.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
 		}
+	case agentListener:
+		return tagged.Conn, connIdentity{}, nil
 	case networkListener:
 	}
 	secured, info, err := h.TransportCredentials.ServerHandshake(tagged.Conn)

@@ -18,6 +18,8 @@ type Config struct {
 	// Socket is the path of an optional Unix socket that serves gRPC to cameras on the same host.
 	Socket  string
 	Control string // Control is the path of an optional Unix socket for admins.
+	// AgentPort opens a further gRPC port on the loopback interface, for the node's own camera agent.
+	AgentPort bool
 	// HTTPAddress is the host:port for health probes, metrics, images and results. Port 0 picks a free port.
 	HTTPAddress string
 	// Hosts are the allowed HTTP Host names besides localhost and IP addresses.

@@ -16,6 +16,7 @@ import (
 type listeners struct {
 	grpc    net.Listener
 	sockets []net.Listener // Unix sockets that gRPC is served on too
+	agent   net.Listener   // agent is nil without Config.AgentPort.
 	http    net.Listener
 	// shared receives images from local cameras through shared memory. It is nil unless listen.socket is set.
 	shared *shm.Server
@@ -58,6 +59,13 @@ func (l *listeners) open(cfg Config) (err error) {
 	if l.http, err = listen("http", cfg.HTTPAddress); err != nil {
 		return err
 	}
+	if cfg.AgentPort {
+		lis, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return fmt.Errorf("open a port for the camera agent: %w", err)
+		}
+		l.agent = taggedListener{lis, agentListener}
+	}
 
 	sockets := []struct {
 		setting, path string
@@ -96,8 +104,15 @@ func (l *listeners) openSharedMemory(cfg Config, log *slog.Logger) {
 
 // forGRPC returns all listeners that gRPC is served on.
 func (l *listeners) forGRPC() []net.Listener {
-	return append([]net.Listener{l.grpc}, l.sockets...)
+	all := append([]net.Listener{l.grpc}, l.sockets...)
+	if l.agent != nil {
+		all = append(all, l.agent)
+	}
+	return all
 }
+
+// AgentAddr returns the address of the port that Config.AgentPort has opened.
+func (s *Server) AgentAddr() string { return s.listeners.agent.Addr().String() }
 
 // close closes all listeners, ignoring any that the gRPC or HTTP server has already closed.
 func (l *listeners) close() (err error) {
