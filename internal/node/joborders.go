@@ -72,7 +72,7 @@ func (j *jobOrders) current() (orders []inspection.JobOrder) {
 func (j *jobOrders) OrderAt(line, name string, c inspection.Capture, stated string) (inspection.JobOrder, string) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	return inspection.OrderAt(j.history[station{line, name}], j.store.CaptureTime(c), stated)
+	return inspection.OrderAt(j.history[station{line, name}], c.AtStation(j.store.CaptureTime(c)), stated)
 }
 
 // Changed implements server.JobOrders.

@@ -29,7 +29,8 @@ func (c *Coordinator) commit(
 	challengePart, stopped := c.challengeOf(frame)
 	setup := c.touchesSetup(frame)
 	cutOff := c.cutOff(frame)
-	passes := j.Verdict == inspection.Pass && stopped == "" && !setup && cutOff == ""
+	passes := j.Verdict == inspection.Pass && stopped == "" && !setup && cutOff == "" && !frame.Capture.OldFile
+	j = blameFileDate(j, frame)
 	if passes && !frame.Simulated && !challengePart {
 		j.SpotCheck, j.SpotCheckChance = c.sampler.Draw(f.job.Recipe, frame, &j)
 	}
@@ -38,15 +39,7 @@ func (c *Coordinator) commit(
 	j.Reduced = nil
 	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
-	if stopped != "" {
-		rec.Judgements = append(rec.Judgements, inspection.StoppedJudgement(j, stopped))
-	}
-	if setup {
-		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.ModeAtCapture))
-	}
-	if cutOff != "" {
-		rec.Judgements = append(rec.Judgements, cutOffJudgement(j, cutOff))
-	}
+	rec.Judgements = append(rec.Judgements, refusalsOf(j, frame, stopped, setup, cutOff)...)
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effective := effectiveForLine(rec)
 	isEvidence := challengePart || c.collects(f, frame) || j.SpotCheck
@@ -115,6 +108,49 @@ func cutOffJudgement(j inspection.Judgement, detail string) inspection.Judgement
 	refusal := inspection.StoppedJudgement(j, detail)
 	refusal.Reason = inspection.ReasonCutOff
 	return refusal
+}
+
+// refusalsOf returns the judgements that keep a frame from passing, whatever its primary judgement j says. The arguments
+// stopped and cutOff are explanations, and are empty if they do not apply.
+func refusalsOf(
+	j inspection.Judgement,
+	frame *inspection.Frame,
+	stopped string,
+	setup bool,
+	cutOff string,
+) (all []inspection.Judgement) {
+	if stopped != "" {
+		all = append(all, inspection.StoppedJudgement(j, stopped))
+	}
+	if setup {
+		all = append(all, blameFileDate(inspection.SetupJudgement(j, frame.Capture.ModeAtCapture), frame))
+	} else if frame.Capture.OldFile && !slices.Contains(datedReasons, j.Reason) {
+		expired := inspection.StoppedJudgement(j, "")
+		expired.Reason = inspection.ReasonExpired
+		all = append(all, blameFileDate(expired, frame))
+	}
+	if cutOff != "" {
+		all = append(all, cutOffJudgement(j, cutOff))
+	}
+	return all
+}
+
+// causeOldFile is the cause of a frame that its file's date keeps from passing. The parameter `at` has that date.
+const causeOldFile inspection.ProblemCode = "OLD_FILE"
+
+// datedReasons are the reasons for which a frame is refused because of its time of capture.
+var datedReasons = []inspection.Reason{
+	inspection.ReasonSetup, inspection.ReasonChangeover, inspection.ReasonArming, inspection.ReasonExpired,
+}
+
+// blameFileDate returns j with the date of the frame's file as its cause, if that date has led to j.
+func blameFileDate(j inspection.Judgement, frame *inspection.Frame) inspection.Judgement {
+	if frame.Capture.OldFile && slices.Contains(datedReasons, j.Reason) {
+		j.Cause = inspection.Problem{Code: causeOldFile}.With("at", frame.CapturedAt)
+		j.Detail = "the file's date is " + j.Cause.Params["at"] + ", so it may not show the part as it is now: " +
+			"take a new image, check the camera's clock, or use a folder of samples for old files"
+	}
+	return j
 }
 
 // challengeOf reports whether the frame shows a challenge part. If a failed or overdue challenge has stopped the

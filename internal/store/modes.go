@@ -135,7 +135,7 @@ func (s *Store) ModeAt(line, station string, c inspection.Capture) (inspection.M
 	if len(history) == 0 {
 		return inspection.CapturedInProduction, 0
 	}
-	return history.At(s.CaptureTime(c))
+	return history.At(c.AtStation(s.CaptureTime(c)))
 }
 
 // InSetup reports whether a station is in setup mode, or in the middle of a mode change. It does no I/O.

@@ -45,7 +45,11 @@ func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 		if len(history) == 0 {
 			continue
 		}
-		mode, since := history.At(t.w.monotonic.Load().entryCaptureTime(it.Entry))
+		at := t.w.monotonic.Load().entryCaptureTime(it.Entry)
+		if it.Frame != nil {
+			at = it.Frame.Capture.AtStation(at)
+		}
+		mode, since := history.At(at)
 		switch {
 		case it.Frame != nil && since > it.Frame.Capture.ModeSince:
 			if mode == inspection.CapturedInSetup && t.mayHaveLeftAsGood(it.Entry) {

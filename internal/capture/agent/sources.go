@@ -297,6 +297,7 @@ type Watch struct {
 	MaxBytes int64 `yaml:"max_bytes"`
 	// Send each file only after the previous file has its verdict, so that no frame is late. Use this for a folder of
 	// sample images. The samples are recorded as parts, and the station is not ready while files are waiting.
+	// A sample is judged in the station's present mode and job, however old its file is.
 	Paced bool `yaml:"paced"`
 
 	levels formats.Levels

@@ -60,6 +60,7 @@ type WatchConfig struct {
 	Levels formats.Levels
 	// Paced makes Next block until the caller has called Settle for the previous image. Files that pile up in the
 	// meantime appear as a backlog in LiveStats.
+	// Each frame then has Frame.Sample.
 	Paced bool
 }
 
@@ -126,6 +127,9 @@ type watchedFile struct {
 	state watchState
 	// arrived is when this version of the file was written, by the local clock. See estimateArrival.
 	arrived time.Time
+	// missingAt is the time of the last scan that did not find this version of the file. It is zero for a file that the
+	// first scan found, which may have waited for any length of time.
+	missingAt time.Time
 	// awaitsRow is true if the image is complete but has no CSV row yet.
 	awaitsRow bool
 	// mismatches counts the reads in which the opened file differed from its directory entry.
@@ -348,6 +352,7 @@ func (w *Watch) track(s dirEntry, now time.Time) *watchedFile {
 	f := before.update(s.info, now)
 	if f != before {
 		f.arrived = estimateArrival(s.info.ModTime(), w.lastSeen, now)
+		f.missingAt = w.lastSeen
 		if before != nil && before.awaitsRow {
 			w.overwritten = append(w.overwritten, s.name)
 		}

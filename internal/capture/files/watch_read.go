@@ -54,6 +54,8 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 	if err := w.table.assign(name, f, data); err != nil {
 		return acq, false, w.awaitRow(name, f, data, err, expired)
 	}
+	acq.Frame.Sample = w.cfg.Paced
+	acq.Frame.Backdated = acq.Frame.CapturedAt.IsZero() && info.ModTime().Before(f.missingAt)
 	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
 	acq.Frame.Image = image
 	acq.Frame.Age = time.Since(f.since)

@@ -26,6 +26,10 @@ const (
 	// A camera's clock counts as stopped if its images all have the same timestamp, and that timestamp is older than
 	// stoppedClockLag. A typical example is 1980-01-01.
 	stoppedClockLag = 365 * 24 * time.Hour
+	// A file is old if its date lies further back than oldFileAge. While the offset of the camera's clock is unknown,
+	// the date may also be off by as much as two time zones can differ.
+	oldFileAge   = 10 * time.Minute
+	timeZoneSpan = 26 * time.Hour
 )
 
 // clockEstimator estimates the delay of a camera's images without trusting the camera's clock. It derives the offset
@@ -92,6 +96,11 @@ func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Dur
 		c.candidates = nil
 	}
 	return clampAge(late)
+}
+
+// isOld reports whether a delay from estimateDelay is too long for a file that has only just been written.
+func (c *clockEstimator) isOld(delay time.Duration) bool {
+	return delay > oldFileAge && (c.known || delay > timeZoneSpan)
 }
 
 // hasEnoughSamples reports whether the given number of images, spread over span, is enough evidence to accept a new

@@ -199,6 +199,7 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 		Received: received,
 		Age:      min(max(f.Age, 0), inspection.MaxAge),
 		Host:     c.sender.host,
+		Sample:   f.Sample,
 	}
 	if f.Simulated {
 		c.sentSimulated = true
@@ -216,6 +217,7 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 			senderNow.Add(-at.Age),
 		)
 		at.Uncertainty = min(at.Uncertainty+c.camera.lastDelay, inspection.MaxAge)
+		at.OldFile = f.Backdated && !f.Sample && c.camera.clock.isOld(c.camera.lastDelay)
 	// The frame is a retry and states neither its capture time nor its age, so it could be arbitrarily old.
 	case f.Age <= 0 && f.Attempt > 1:
 		at.Uncertainty = inspection.MaxAge

@@ -294,7 +294,7 @@ func (st *stream) buildJob(
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
 
-	stated := f.View
+	stated, statedRecipe := f.View, f.Recipe
 	if err := st.svc.resolveJob(&job, st.svc.repeats); err != nil {
 		return job, err
 	}
@@ -310,6 +310,7 @@ func (st *stream) buildJob(
 	// Apply setup mode last, so that the checks above keep tracking the camera during setup. Their state has to be up
 	// to date, because the station may switch to production before the next frame.
 	st.svc.applyMode(&job)
+	f.Capture.OldFile = st.files && st.svc.isOldFile(&job, statedRecipe)
 	if f.IsSetup() && st.setup.since != f.Capture.ModeSince {
 		st.setup = setupStart{since: f.Capture.ModeSince, seq: f.Key.Seq}
 	}

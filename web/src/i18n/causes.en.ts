@@ -79,6 +79,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   MODEL_NOT_READY: 'Model not loaded',
   DEADLINE: 'Verdict too late',
   OVERLOADED: 'Node overloaded',
+  OLD_FILE: 'File’s date too old',
   EXPIRED: 'Image too old',
   POISON: 'Image sent too often',
   FRAME_CONFLICT: 'Two images under one number',

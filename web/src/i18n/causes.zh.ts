@@ -77,6 +77,7 @@ export const causes: typeof en = {
   MODEL_NOT_READY: '模型未加载',
   DEADLINE: '判定超时',
   OVERLOADED: '节点过载',
+  OLD_FILE: '文件日期过旧',
   EXPIRED: '图像已过期',
   POISON: '图像重发次数过多',
   FRAME_CONFLICT: '图像编号冲突',

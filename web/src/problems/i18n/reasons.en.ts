@@ -96,6 +96,8 @@ export const reasons = {
   DEADLINE:
     'The image was not judged in time. If this repeats, check the station’s capacity and the product’s budget.',
   OVERLOADED: 'Images came faster than the node could judge them. Check the station’s capacity.',
+  OLD_FILE: (p: Params) =>
+    `The image file is dated ${p.at}, so it may not show the part as it is now. Take a new image, or check the camera’s clock. To try old files, use a folder of samples.`,
   EXPIRED: 'The image arrived after results of its age had been deleted. Inspect the part again.',
   POISON: 'The image was sent many times without an answer. Notify an engineer.',
   FRAME_CONFLICT:
