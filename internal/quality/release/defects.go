@@ -32,6 +32,8 @@ type losses struct {
 	missing  lostImages // missing lists the images that are no longer stored.
 	// earlierEscapes counts the defects that another graph of the same model passes, which are not in these lists.
 	earlierEscapes int
+	// lacksBaseline is true if no active recipe has judged one of the passed images, as before a product's first release.
+	lacksBaseline bool
 }
 
 // lostImage is an image of a test set to which the gate objects.
@@ -101,6 +103,7 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 		l.unjudged = append(l.unjudged, lost)
 	case im.Lost():
 		l.passed = append(l.passed, lost)
+		l.lacksBaseline = l.lacksBaseline || im.Baseline == nil
 	case im.Baseline == nil || im.Baseline.Verdict == inspection.Pass || refuses(im.Baseline):
 	case refuses(im.Draft):
 		l.refused = append(l.refused, lost)
@@ -241,7 +244,7 @@ func (c *check) objectToLosses(l losses, r replay.Replay, rule *inspection.Relea
 	if breaksRule {
 		severity, limit = failsRule, fmt.Sprintf("allows %d escapes, and ", rule.MaxEscapes)
 	}
-	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "%swould pass", limit)
+	passes := inspection.Problemf("GATE_PASSES_DEFECTS", "%swould pass", limit).With("compared", !l.lacksBaseline)
 	object(severity, draft.ObjectionPassesDefects, passes, l.passed, "")
 	drops := inspection.Problemf("GATE_CALLS_ELSEWHERE", "%swould pass", limit)
 	object(severity, draft.ObjectionCallsElsewhere, drops, l.dropped,

@@ -146,3 +146,14 @@ func TestANeighbourHidesNoEscapeFromTheReleaseRule(t *testing.T) {
 		}
 	}
 }
+
+func TestPassedImageSaysWhetherAnActiveVersionHasJudgedIt(t *testing.T) {
+	for _, baseline := range []*inspection.Judgement{nil, {Verdict: inspection.Fail}} {
+		var l losses
+		passes := &inspection.Judgement{Verdict: inspection.Pass}
+		l.add(replay.ReplayImage{Truth: inspection.TruthDefective, Baseline: baseline, Draft: passes}, nil)
+		if len(l.passed) != 1 || l.lacksBaseline != (baseline == nil) {
+			t.Errorf("with the baseline %v: got %+v", baseline, l)
+		}
+	}
+}

@@ -29,7 +29,9 @@ export const objections = {
   GATE_VARIANT_UNUSED: (p: Params) =>
     `The model’s graph ${p.variant} was not tested, because the nodes do not accept it and will not use it.`,
   GATE_PASSES_DEFECTS: (p: Params) =>
-    `It would miss ${count(p.count, 'bad image')} that the active version finds.`,
+    p.compared === 'false'
+      ? `It would pass ${count(p.count, 'image')} with the label Bad. Correct the checks, or the labels.`
+      : `It would miss ${count(p.count, 'bad image')} that the active version finds.`,
   GATE_CALLS_ELSEWHERE: (p: Params) =>
     `In ${count(p.count, 'image')} it misses the confirmed defect, although it flags another.`,
   GATE_OTHER_REASON: (p: Params) =>

@@ -21,7 +21,10 @@ export const objections: typeof en = {
     `没有任何运行中的节点能运行模型的计算图 ${p.variant}，因此无法用已确认的缺陷测试它。请启动一个装有 OpenVINO 且能运行它的节点。`,
   GATE_VARIANT_UNUSED: (p) =>
     `模型的计算图 ${p.variant} 未经测试，因为节点不接受它，也不会使用它。`,
-  GATE_PASSES_DEFECTS: (p) => `它会漏检 ${p.count} 张不良图像，而当前版本能检出。`,
+  GATE_PASSES_DEFECTS: (p) =>
+    p.compared === 'false'
+      ? `它会放行 ${p.count} 张标注为不良的图像。请修改检查项或标注。`
+      : `它会漏检 ${p.count} 张不良图像，而当前版本能检出。`,
   GATE_CALLS_ELSEWHERE: (p) => `在 ${p.count} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
   GATE_OTHER_REASON: (p) =>
     `新版本仍会拦下 ${p.count} 张不良图像，但报出的问题与之前不同。还没有人标出哪个才是真正的缺陷。`,
