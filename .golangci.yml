@@ -289,7 +289,7 @@ linters:
         linters: [staticcheck]
         text: 'ST1003.* _+cgo'
       # A transaction carries its context.
-      - path: ^internal/(plant|quality|report)/.*/store\w*\.go
+      - path: ^internal/((plant|quality|report)/.*|editor)/store\w*\.go
         linters: [contextcheck]
       # A plant carries its context, as a test does.
       - path: ^test/chaos/

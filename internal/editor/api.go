@@ -19,7 +19,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Feature returns the API for the recipe editor. It is HTTP only, because its requests are multipart forms.
+// Feature returns the API for the recipe editor. Most of it is HTTP only, because the requests are multipart forms.
 func (s *Service) Feature() api.Feature {
 	return api.Feature{Mount: s.mount}
 }
@@ -35,6 +35,9 @@ func (s *Service) mount(host *api.Host) {
 	slow("POST /v1/part-box", api.WithForm(h.Errors, h.MaxImageBytes, h.findPart))
 	slow("POST /v1/images/png", http.HandlerFunc(h.handleConvert))
 	h.HTTP.HandleFunc("GET /v1/templates/{sha256}", h.handleTemplate)
+	begun := unfinishedHandlers{handlers: h}
+	assayv1.RegisterUnfinishedProductServiceServer(h.GRPC, begun)
+	slow("POST /v1/unfinished-products/{name}", api.WithForm(h.Errors, 0, begun.save))
 }
 
 type handlers struct {

@@ -213,6 +213,8 @@ var auditedRoutes = map[string][]string{
 	"draft.save":             {"SaveDraft", "POST /v1/drafts", "WidenLimits"},
 	"draft.discard":          {"DiscardDraft"},
 	"draft.release":          {"ReleaseDraft"},
+	"product.begin":          {"POST /v1/unfinished-products/{name}"},
+	"product.close":          {"RemoveUnfinishedProduct"},
 	"replay.start":           {"StartReplay"},
 	"replay.cancel":          {"CancelReplay"},
 	"testset.add": {

@@ -84,6 +84,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/part-box",
 		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
+		"POST /v1/unfinished-products/{name}",
 		"GET /v1/sample/{kind}/{number}",
 		"PUT /v1/models/{name}/versions/{version}",
 		"POST /v1/models/{name}/import",

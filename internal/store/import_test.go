@@ -122,6 +122,7 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO studies VALUES ('id', 1, 'L9', 'S1', '{}')",
 		"INSERT INTO clock_steps VALUES (1, 2)",
 		"INSERT INTO collect_requests VALUES ('board', 1, 'Li')",
+		"INSERT INTO unfinished_products VALUES ('lid', 1, 'name: lid', '{}', '[]', '', 'Li', 2)",
 		"INSERT INTO tried_settings VALUES ('board', 'top', 'gain=1')",
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",

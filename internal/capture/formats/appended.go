@@ -79,6 +79,21 @@ func containsImage(rest []byte, declared []int) bool {
 // mayStartImage reports whether b is the first byte of a JPEG, PNG, BMP or TIFF file.
 func mayStartImage(b byte) bool { return b == 0xFF || b == 0x89 || b == 'B' || b == 'I' || b == 'M' }
 
+// IsCutShort reports whether a JPEG or PNG file ends before its image does. Unlike Incomplete, it allows any bytes behind
+// the image, such as those that a phone appends.
+func IsCutShort(data []byte) bool {
+	switch KindOf(data) {
+	case JPEG:
+		length, _ := scanJPEG(data)
+		return length <= 0
+	case PNG:
+		length, _ := scanPNG(data)
+		return length == 0
+	default:
+		return false
+	}
+}
+
 // These results of scanJPEG stand for a length that is unknown.
 const (
 	notJPEG  = 0  // the bytes end, or stop being JPEG, before any pixels

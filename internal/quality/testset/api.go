@@ -71,7 +71,7 @@ func (s handlers) GetTestSet(
 	}
 	set, items, err := s.sets.Get(ctx, r.GetName(), access.Caller(ctx).Lines)
 	if err == nil && len(items) == 0 {
-		err = s.checkRecipe(set.Name)
+		err = s.checkRecipeOrDraft(ctx, set.Name)
 	}
 	if err != nil {
 		return nil, err
@@ -100,11 +100,15 @@ func (s handlers) checkRecipe(set string) error {
 	return fmt.Errorf("recipe %q: %w: a test set is named RECIPE or RECIPE:LABEL", name, inspection.ErrNotFound)
 }
 
-// checkRecipeOrDraft is like checkRecipe, but also accepts a new recipe whose first draft is not released yet.
+// checkRecipeOrDraft is like checkRecipe, but also accepts a new recipe that is unfinished, or whose first draft is not
+// released yet.
 func (s handlers) checkRecipeOrDraft(ctx context.Context, set string) error {
 	unknown := s.checkRecipe(set)
 	if unknown == nil {
 		return nil
+	}
+	if begun, err := s.sets.store.HasUnfinishedProduct(ctx, inspection.TestSetRecipe(set)); begun || err != nil {
+		return err
 	}
 	open, err := store.ReadAll(ctx, s.sets.store.DB().Queries, store.SelectDrafts("WHERE state = 'open'"))
 	for _, d := range open {
@@ -205,11 +209,13 @@ func (s handlers) UpdateTestItems(
 
 		PartLabels:      toPartLabels(r.GetPartLabels()),
 		ClearPartLabels: r.GetClearPartLabels(),
+		Revisions:       r.GetRevisions(),
 	})
 	return &assayv1.UpdateTestItemsResponse{
 		Updated:   int32(done.Changed),
 		LeftOut:   done.LeftOut,
 		NotPassed: done.NotPassed,
+		Revisions: done.Revisions,
 	}, err
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/store"
@@ -178,6 +179,9 @@ func (s handlers) addFiles(
 			}
 			if err == nil {
 				_, err = imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.MaxPixels)})
+			}
+			if err == nil && im.Format != inspection.FormatRaw && formats.IsCutShort(im.Data.Bytes()) {
+				err = fmt.Errorf("%w: the file ends before its image does: copy it again", inspection.ErrImage)
 			}
 			return im, err
 		}

@@ -37,6 +37,8 @@ type Update struct {
 	// PartLabels replaces the boxes of a single item's parts, and ClearPartLabels removes those of each item.
 	PartLabels      *inspection.PartLabels
 	ClearPartLabels bool
+	// Revisions has the Revision that the caller has seen of some items, by their IDs.
+	Revisions map[string]string
 }
 
 func (u Update) validate(items int) error {
@@ -144,6 +146,8 @@ type Updated struct {
 	LeftOut []string
 	// NotPassed has the names of those left-out images that can be confirmed singly, by their IDs.
 	NotPassed map[string]string
+	// Revisions has the new Revision of each named item that was not left out, by its ID.
+	Revisions map[string]string
 }
 
 // Update changes items atomically, and writes an audit entry. A new use also applies to the other images of the same
@@ -151,7 +155,7 @@ type Updated struct {
 //
 // It returns the errors of SQLStore.RemoveTestItems if the change weakens the set, and ErrRefused if an image would be
 // labelled good although an operator has judged its part bad. A change in bulk leaves out the images that it would label
-// good although their parts did not pass.
+// good although their parts did not pass. It returns ErrStale if it would replace labels that the caller has not seen.
 func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) (out Updated, _ error) {
 	if err := errors.Join(u.validate(len(ids)), validateUse(c.Set, u.Use)); err != nil {
 		return out, err
@@ -183,12 +187,14 @@ func (s *Service) Update(ctx context.Context, c Change, ids []string, u Update) 
 			return err
 		}
 		var before, after []inspection.TestItem
+		out.Revisions = map[string]string{}
 		for _, old := range rows {
 			now := old.TestItem
 			if slices.Contains(ids, old.ID) {
-				if now, err = u.relabel(now); err != nil {
+				if now, err = u.relabelSeen(now); err != nil {
 					return err
 				}
+				out.Revisions[old.ID] = Revision(now)
 			}
 			if was, moves := moved[old.ID]; moves {
 				old.Use = was

@@ -53,6 +53,7 @@ func FromItem(it inspection.TestItem) *assayv1.TestItem {
 		Classes:   proto.MapSlice(it.Classes, fromClassLabel),
 		By:        it.By,
 		At:        proto.FromTime(it.At),
+		Revision:  Revision(it),
 
 		ProposedClasses: proto.MapSlice(it.Proposed, fromClassLabel),
 	}

@@ -2,6 +2,7 @@ package collection
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/teach/layout"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -57,6 +59,7 @@ func (s handlers) LabelFolders(
 		roots[root] = true
 	}
 	req := layout.Request{Paths: slices.Sorted(maps.Keys(roots)), Recursive: true, Assume: layout.AssumeGood}
+	req.BoxesMarkParts = r.GetBoxesMarkParts()
 	switch {
 	case r.GetAssumeNothing():
 		req.Assume = layout.AssumeNothing
@@ -71,7 +74,11 @@ func (s handlers) LabelFolders(
 		return nil, fmt.Errorf("%w: %s: add the good and the bad images separately, or name the folders good and bad",
 			inspection.ErrInvalid, err.Error())
 	}
-	resp := &assayv1.LabelFoldersResponse{Notes: set.Warnings}
+	return fromFolders(set), err
+}
+
+func fromFolders(set layout.Set) *assayv1.LabelFoldersResponse {
+	resp := &assayv1.LabelFoldersResponse{Notes: set.Warnings, PartLabels: map[string]*assayv1.PartLabels{}}
 	for _, line := range files.Summarize(set.Skipped) {
 		resp.Notes = append(resp.Notes, "Left out: "+line)
 	}
@@ -83,8 +90,15 @@ func (s handlers) LabelFolders(
 		} else {
 			resp.Images = append(resp.Images, f)
 		}
+		if im.HasParts {
+			resp.PartLabels[f.Path] = &assayv1.PartLabels{Boxes: proto.MapSlice(im.Parts, fromPart)}
+		}
 	}
-	return resp, err
+	return resp
+}
+
+func fromPart(b layout.Box) *assayv1.PartBox {
+	return &assayv1.PartBox{Box: proto.FromBox(b.Box), Class: cmp.Or(b.Class, "part")}
 }
 
 // packedFolders is a layout.Memory whose files are compressed with gzip.

@@ -58,3 +58,33 @@ func TestLabelFoldersCanAssumeNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestLabelFoldersTakesBoxesForPartsOnlyOnRequestAndNeverInABadFolder(t *testing.T) {
+	h := handlers{Host: &api.Host{Env: &api.Env{}}}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err := w.Write([]byte(`{"images": [{"id": 1, "file_name": "0.png", "width": 50, "height": 50}],
+		"categories": [{"id": 1, "name": "nut"}], "annotations": [{"image_id": 1, "category_id": 1, "bbox": [1, 2, 9, 9]}]}`))
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		folder           string
+		asParts, wantBad bool
+	}{{"trays", true, false}, {"good", true, false}, {"trays", false, true}, {"p/defect", true, true}} {
+		got, err := h.LabelFolders(t.Context(), &assayv1.LabelFoldersRequest{
+			BoxesMarkParts: c.asParts,
+			Files: []*assayv1.FolderFile{
+				{Path: c.folder + "/0.png", Width: 50, Height: 50},
+				{Path: c.folder + "/annotations.json", Gzip: packed.Bytes()},
+			},
+		})
+		if err != nil || len(got.GetImages()) != 1 {
+			t.Fatalf("%+v: got %v and %v, want one image", c, got, err)
+		}
+		parts := got.GetPartLabels()[c.folder+"/0.png"].GetBoxes()
+		if got.GetImages()[0].GetDefective() != c.wantBad || (len(parts) == 1) == c.wantBad {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

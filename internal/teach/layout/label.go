@@ -32,6 +32,9 @@ type Request struct {
 	Good, Bad []string
 	Recursive bool // Recursive includes the subfolders of a folder of good parts.
 	Assume    Assumption
+	// BoxesMarkParts makes the boxes of annotation files stand for parts instead of defects, unless the image is bad by
+	// its folder. Such an image is good, and gets the boxes as Image.Parts. A mask still marks a defect.
+	BoxesMarkParts bool
 }
 
 // UnlabelledError says that nobody has said whether some images are good or bad. It wraps inspection.ErrInvalid.
@@ -266,6 +269,11 @@ const needsRecursive = "in a sub-folder, which needs --recursive"
 
 // addLabelled adds an image with the label of its folders or, if these say nothing, of its boxes.
 func (l *labeller) addLabelled(im *Image, f finding) error {
+	if l.req.BoxesMarkParts && f.truth != bad && im.Annotation != "" && len(im.Masks) == 0 {
+		im.HasParts = !slices.ContainsFunc(im.Boxes, isCrowd)
+		im.Parts = im.Boxes
+		im.Boxes = nil
+	}
 	defects, err := l.defectsOf(im, f)
 	if err != nil {
 		return err

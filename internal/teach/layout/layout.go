@@ -45,6 +45,10 @@ type Image struct {
 	// Label sets the remaining fields, and then leaves only the defects in Boxes.
 	Bad   bool
 	Class string // Class is the defect's class, and may be empty. For Classes, it is the name of the class's folder.
+	// Parts has the boxes that Request.BoxesMarkParts has taken out of Boxes. HasParts is true if they mark every part
+	// of the image, which a crowd does not.
+	Parts    []Box
+	HasParts bool
 
 	arg *argument
 }

@@ -57,6 +57,8 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ChallengeService/ResumeStation",
 	"/assay.v1.ChallengeService/FreeSuspects",
 	"/assay.v1.DraftService/DiscardDraft", "/assay.v1.DraftService/RestoreRelease",
+	"/assay.v1.UnfinishedProductService/RemoveUnfinishedProduct",
+	"POST /v1/unfinished-products/{name}", // It writes one row, and its templates in small transactions.
 	"/assay.v1.JobService/SetJob", "/assay.v1.PlcPortService/SetPlcPorts",
 	"/assay.v1.CameraCalibrationService/CalibrateCamera", "/assay.v1.CameraCalibrationService/RemoveCalibration",
 	"/assay.v1.BindingService/ConfirmTools",

@@ -15,6 +15,18 @@ ALTER TABLE job_orders ADD COLUMN fields TEXT COLLATE "C" NOT NULL DEFAULT '';
 -- migration.
 ALTER TABLE containments ADD COLUMN examined BIGINT;
 
+-- A product that somebody has begun in the editor, but has not created yet.
+CREATE TABLE unfinished_products (
+    name         TEXT COLLATE "C" PRIMARY KEY,
+    revision     BIGINT NOT NULL,
+    yaml         TEXT COLLATE "C" NOT NULL,
+    templates    TEXT COLLATE "C" NOT NULL, -- a JSON object with the digest in config_attachments of each file
+    models       TEXT COLLATE "C" NOT NULL, -- a JSON list of NAME@VERSION
+    editor_state TEXT COLLATE "C" NOT NULL,
+    author       TEXT COLLATE "C" NOT NULL,
+    at           BIGINT NOT NULL
+);
+
 -- unjudged is 1 if the frame did not pass, although it has no defect or spot check that a person could decide. Only
 -- the frames of the review queue need the mark, and a stored frame does not get it in case of doubt.
 ALTER TABLE results ADD COLUMN unjudged BIGINT NOT NULL DEFAULT 0;

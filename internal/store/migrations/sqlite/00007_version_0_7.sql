@@ -15,6 +15,18 @@ ALTER TABLE job_orders ADD COLUMN fields TEXT NOT NULL DEFAULT '';
 -- migration.
 ALTER TABLE containments ADD COLUMN examined INTEGER;
 
+-- A product that somebody has begun in the editor, but has not created yet.
+CREATE TABLE unfinished_products (
+    name         TEXT PRIMARY KEY,
+    revision     INTEGER NOT NULL,
+    yaml         TEXT NOT NULL,
+    templates    TEXT NOT NULL, -- a JSON object with the digest in config_attachments of each file
+    models       TEXT NOT NULL, -- a JSON list of NAME@VERSION
+    editor_state TEXT NOT NULL,
+    author       TEXT NOT NULL,
+    at           INTEGER NOT NULL
+);
+
 -- unjudged is 1 if the frame did not pass, although it has no defect or spot check that a person could decide. Only
 -- the frames of the review queue need the mark, and a stored frame does not get it in case of doubt.
 ALTER TABLE results ADD COLUMN unjudged INTEGER NOT NULL DEFAULT 0;
