@@ -201,7 +201,7 @@ test('caps are sorted, and a new kind is taught from unsure parts', async ({
     await review.button('Add recorded parts').click()
     await expect(tiles(page).nth(3)).toContainText('Was unsure')
     await tiles(page).first().click()
-    await page.keyboard.type('iiii')
+    await page.keyboard.type('4444')
     await teach(review)
     await review.button('Done').click()
     await page.getByRole('combobox', { name: 'Must be here' }).selectOption('Green')

@@ -45,6 +45,7 @@ test('a YOLO export gives labels, boxes and test images, and unknown folders are
   await expect(tiles).toHaveCount(0)
 
   await folder.setInputFiles(node.path('yolo'))
+  await review.button('They mark defects').click()
   await expect(tiles).toHaveCount(7)
   await expect(page.locator('.teach-tiles li.is-bad')).toHaveCount(1)
   await expect(page.getByText(/unlisted\.jpg: not listed/)).toBeVisible()

@@ -10,7 +10,7 @@ export const noClass = 'no_class'
 export type Keyed<T> = T & { passes: boolean; key?: string }
 
 /**
- * Gives each class its key, in teaching and in review alike: a letter if it passes in a region that demands `demand`,
+ * Gives each class its key in review: a letter if it passes in a region that demands `demand`,
  * and a digit if it fails there. See ADR 0179. Mirrors inspection.ClassifierRules.MayPass.
  */
 export function withKeys<T extends { name: string; pass?: boolean }>(classes: T[], demand = '') {

@@ -11,6 +11,7 @@ import { texts } from './i18n/index.ts'
 import { useShownSet, type ShownSet } from './context.ts'
 import { ImageGrid } from './ImageGrid.tsx'
 import { actions, hasImage, labelOf, type Entry } from './images.ts'
+import { updateItems } from './items.ts'
 import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 /** The number of good parts from which the node no longer advises more. */
@@ -90,10 +91,9 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
     for (const isReserved of [false, true]) {
       const items = shown
         .filter(({ item }) => hasImage(item) && isReserved === (item.use === 'IMAGE_USE_TESTING'))
-        .map(({ item }) => item.id)
+        .map(({ item }) => item)
       const teaches = !isReserved && set.canTeach
       const body = {
-        items,
         ...actions.good.change,
         ...(teaches && actions.teaching.change),
         inBulk: true,
@@ -101,10 +101,7 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
         reason,
       }
       if (items.length > 0) {
-        const done = await longCall('POST /v1/testsets/{name}/items/update', {
-          path: { name },
-          body,
-        })
+        const done = await updateItems(name, items, body)
         setLeftOut((names) => [...names, ...done.leftOut])
       }
     }
@@ -132,7 +129,12 @@ export function Collected({ summary }: { summary: CollectionSummary }) {
             <>
               <span className="grow" />
               {isMoving && <span className="muted">{text.moving}</span>}
-              <Button primary disabled={isMoving || request.busy} onClick={() => confirm(shown)}>
+              <Button
+                primary
+                confirms
+                disabled={isMoving || request.busy}
+                onClick={() => confirm(shown)}
+              >
                 {text.confirm(shown.length)}
               </Button>
             </>

@@ -16,6 +16,7 @@ import { itemURL, useShownSet } from './context.ts'
 import { EntryStatus } from './ImageGrid.tsx'
 import { filters, hasImage, nameOf, scoreOf, type ActionName, type Entry } from './images.ts'
 import { ItemActions } from './ItemActions.tsx'
+import { updateItems } from './items.ts'
 
 /** The images that the dialog steps through. The list stays, even if a change moves an image to another grid. */
 export interface Tour {
@@ -40,10 +41,9 @@ function Picture({ entry, marks }: { entry: Entry; marks?: boolean }) {
   const boxes = saved?.boxes ?? item.boxes
   const [toRemove, setToRemove] = useState<number>()
   const saveBoxes = async (all: Box[], reason = '') => {
-    const body = { items: [item.id], setBoxes: true, boxes: all, by: user.by, reason }
-    await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })
+    const change = { setBoxes: true, boxes: all, by: user.by, reason }
+    await updateItems(name, [item], change).finally(reload)
     setSaved({ over: stored, boxes: all })
-    reload()
   }
   const addBox = ({ x1, y1, x2, y2 }: Box) => {
     const box = { x1: Math.floor(x1), y1: Math.floor(y1), x2: Math.ceil(x2), y2: Math.ceil(y2) }

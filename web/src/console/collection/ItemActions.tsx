@@ -1,5 +1,4 @@
 import { useState } from 'react'
-import { longCall } from '../../api/routes.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { TestItem } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
@@ -9,6 +8,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import { useShownSet } from './context.ts'
 import { actions, filters, isNewFile, type ActionName } from './images.ts'
+import { removeItems, updateItems } from './items.ts'
 import { useReasonPrompt } from './useReasonPrompt.tsx'
 
 interface Props {
@@ -32,9 +32,8 @@ export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props)
   const affectedBy = (action: ActionName) => items.filter(actions[action].appliesTo)
   const needsReason = (action: ActionName) =>
     actions[action].weakensGate && affectedBy(action).some(filters.bad)
-  const send = async (action: ActionName, reason: string) => {
+  const apply = async (action: ActionName, reason: string) => {
     const { change } = actions[action]
-    const path = { name }
     const author = { by: user.by, reason }
     const affected = affectedBy(action)
     if (change) {
@@ -42,29 +41,21 @@ export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props)
         isCollection && change.truth && (isNewFile(item) || (action === 'good' && teachesGood))
       const update = async (some: TestItem[], use = change.use) => {
         if (some.length === 0) return []
-        const ids = some.map(({ id }) => id)
-        const body = {
-          ...author,
-          ...change,
-          items: ids,
-          use,
-          inBulk: inBulk || affected.length > 1,
-        }
-        return (await longCall('POST /v1/testsets/{name}/items/update', { path, body })).leftOut
+        const body = { ...author, ...change, use, inBulk: inBulk || affected.length > 1 }
+        return (await updateItems(name, some, body)).leftOut
       }
       const leftOut = [
         ...(await update(affected.filter((it) => !isTaught(it)))),
         ...(await update(affected.filter(isTaught), 'IMAGE_USE_TEACHING')),
       ]
-      if (leftOut.length > 0) {
-        reload()
-        throw new Error(text.leftOut(leftOut.join(', ')))
-      }
+      if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
     } else {
-      const body = { ...author, items: affected.map(({ id }) => id) }
-      await longCall('POST /v1/testsets/{name}/items/remove', { path, body })
+      const ids = affected.map(({ id }) => id)
+      await removeItems(name, ids, user.by, reason)
     }
-    reload()
+  }
+  const send = async (action: ActionName, reason: string) => {
+    await apply(action, reason).finally(reload)
     onDone?.(action)
   }
   const attempt = (action: ActionName) => prompt.attempt((reason) => send(action, reason))
@@ -78,7 +69,7 @@ export function ItemActions({ items, only, inBulk, teachesGood, onDone }: Props)
   return (
     <>
       {offered.map((it) => (
-        <Button key={it} disabled={request.busy} onClick={() => choose(it)}>
+        <Button key={it} confirms disabled={request.busy} onClick={() => choose(it)}>
           {text.actions[it]}
         </Button>
       ))}

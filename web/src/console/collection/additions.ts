@@ -1,28 +1,24 @@
-// The one path by which the page adds images to a product. They wait here until the node knows the product or must
-// teach from them, and then join its collection. Like the unsaved edits, they outlast every view.
+// The one path by which the page adds images to a product. They wait here only until they have joined its collection,
+// and the upload goes on if the view changes.
 import { useSyncExternalStore } from 'react'
 import { lacksReason, RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
-import type { ClassLabel, TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
+import type { TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
 import { folderClasses } from '../products/editor/tools/sort/classes.ts'
 import { filesIn, type FrameFacts, type TestImage } from '../products/try/api.ts'
 import { pathOf, selectImages, type Skipped } from '../products/try/files.ts'
-import { labelFiles, type Label, type LabelledImage } from '../products/try/folders.ts'
+import { labelFiles, type AskAboutBoxes } from '../products/try/folders.ts'
+import type { Label, LabelledImage } from '../products/try/folders.ts'
 import { actions, isForTeaching, isReserved, labelOf, type ActionName } from './images.ts'
-import { readItems } from './items.ts'
+import { readItems, updateItems } from './items.ts'
+import { forgetUnconfirmed, unconfirmed } from './unconfirmed.ts'
 
 export interface Addition {
   image: TestImage
   /** The label, the use and the view with which the image joins the collection. It has no id. */
   item: TestItem
-  /** The name of the folder that gives the image its class. */
-  folder?: string
   /** The image got its label before anybody had looked at it. */
   inBulk?: boolean
-  /** The recipe as it was when the item got its classes. */
-  yaml?: string
-  /** Gives the image its boxes once it has joined. */
-  change?: UpdateTestItemsRequest
   /** The value of Additions.uploads once the image had joined. */
   joinedAt?: number
 }
@@ -54,7 +50,12 @@ interface Additions extends Remarks {
   error?: string
   /** The upload goes on only with a reason. */
   needsReason?: boolean
+  /** A folder that is being read waits for this answer. See AskAboutBoxes. */
+  question?: { images: number; answer(meaning?: 'parts' | 'defects'): void }
 }
+
+/** The name of the folder that is still to give an image its class. */
+export const classFolders = unconfirmed<string>('folder')
 
 /** The limits of one request. */
 const maxFiles = 25
@@ -90,14 +91,17 @@ function subscribe(listener: () => void) {
 export const useAdditions = (product: string) =>
   useSyncExternalStore(subscribe, () => additionsOf(product))
 
+export const useBoxQuestion = () =>
+  useSyncExternalStore(subscribe, () => [...byProduct.values()].find((it) => it.question)?.question)
+
 function warnOfPendingUploads(event: Event) {
-  if ([...byProduct.values()].some((it) => it.isUploading || it.error)) event.preventDefault()
+  const isPending = (it: Additions) => it.reading > 0 || it.isUploading || it.error
+  if ([...byProduct.values()].some(isPending)) event.preventDefault()
 }
 
 /** A camera's frame joins only with a label, because it may have been taken just to try an exposure. */
-export const isDue = ({ image, item, change, joinedAt }: Addition) =>
-  !joinedAt &&
-  ('file' in image || Boolean(change) || labelOf(item) !== 'unlabelled' || item.classes.length > 0)
+export const isDue = ({ image, item, joinedAt }: Addition) =>
+  !joinedAt && ('file' in image || labelOf(item) !== 'unlabelled')
 
 const kinds = { good: 'TEST_KIND_GOOD', bad: 'TEST_KIND_DEFECT' } as const
 
@@ -127,6 +131,7 @@ function toAddition(
     use: use ?? (label && defaultUse(image)),
     class: found.class,
     boxes,
+    partLabels: found.partLabels,
     classes: [],
     proposedClasses: [],
     view,
@@ -135,23 +140,28 @@ function toAddition(
   return { image, item: item as TestItem, inBulk: Boolean(label) }
 }
 
-async function readChoice(chosen: TestImage[], options: AddOptions) {
+async function readChoice(chosen: TestImage[], options: AddOptions, ask: AskAboutBoxes) {
   const { label, byClass } = options
   const byFile = new Map(chosen.flatMap((it) => ('file' in it ? [[it.file, it]] : [])))
   const frames = chosen.flatMap((it) => ('file' in it ? [] : toAddition(it, { label }, options)))
   if (byClass && !label) {
     const { images, skipped } = selectImages(filesIn(chosen))
     const folders = folderClasses(images.map(pathOf))
-    const files = images.map((file, i) => ({
-      ...toAddition(byFile.get(file)!, {}, options),
-      folder: folders[i],
-    }))
+    const files = images.map((file) => toAddition(byFile.get(file)!, {}, options))
+    for (const [i, { image }] of files.entries()) classFolders.set(image, folders[i])
     return { added: [...files, ...frames], skipped, notes: [] }
   }
-  const { images, skipped, notes = [] } = await labelFiles(filesIn(chosen), label)
+  const { images, skipped, notes = [] } = await labelFiles(filesIn(chosen), label, ask)
   const files = images.map((it) => toAddition(byFile.get(it.file)!, it, options))
   return { added: [...files, ...frames], skipped, notes }
 }
+
+const askAboutBoxes =
+  (product: string): AskAboutBoxes =>
+  (images) =>
+    new Promise<Awaited<ReturnType<AskAboutBoxes>>>((answer) =>
+      update(product, () => ({ question: { images, answer } })),
+    ).finally(() => update(product, () => ({ question: undefined })))
 
 /** Adds chosen files, folders or frames to a product, or to a named test set. It never fails: see Remarks. */
 export async function addImages(
@@ -160,7 +170,8 @@ export async function addImages(
   options: AddOptions,
 ): Promise<Addition[]> {
   update(product, ({ reading }) => ({ reading: reading + 1, refusal: undefined }))
-  const { added, ...remarks } = await readChoice(chosen, options).catch(({ message }: Error) => ({
+  const choice = readChoice(chosen, options, askAboutBoxes(product))
+  const { added, ...remarks } = await choice.catch(({ message }: Error) => ({
     added: [],
     refusal: message.replace(/^invalid: /, ''),
   }))
@@ -178,6 +189,7 @@ export const clearRemarks = (product: string) => update(product, () => noRemarks
 /** Labels or removes images that have not joined the collection yet. */
 export function changeImages(product: string, images: object[], action: ActionName): void {
   const { change, appliesTo } = actions[action]
+  if (!change) forgetUnconfirmed((image) => images.includes(image))
   const changed = ({ item, ...rest }: Addition): Addition[] => {
     if (!change) return []
     const kind = change.use ? item.kind : kinds[action as Label]
@@ -190,87 +202,34 @@ export function changeImages(product: string, images: object[], action: ActionNa
   }))
 }
 
-/** The defect class of an image that a region's class has made bad. */
-const wrongClass = 'wrong_class'
-
-/** Whether an image is bad, whatever its classes are. */
-export const hasOtherFault = (item: TestItem) =>
-  labelOf(item) === 'bad' && item.class !== wrongClass
-
-/** Gives classes to an image that has not joined the collection yet. Its label follows as in testset.WithClasses. */
-export function setClasses(
-  product: string,
-  image: object,
-  classes: ClassLabel[],
-  coverAllChecks: boolean,
-  yaml: string,
-): void {
-  const labelFor = (item: TestItem): Partial<TestItem> => {
-    if (hasOtherFault(item)) return {}
-    if (classes.some((it) => it.fails)) return { kind: 'TEST_KIND_DEFECT', class: wrongClass }
-    const isGood = coverAllChecks || labelOf(item) === 'good'
-    return { kind: isGood ? 'TEST_KIND_GOOD' : 'TEST_KIND_UNDECIDED', class: '' }
-  }
-  const changed = ({ item, ...rest }: Addition): Addition => ({
-    ...rest,
-    yaml,
-    item: { ...item, classes, ...labelFor(item), use: item.use ?? 'IMAGE_USE_TEACHING' },
-  })
-  update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
-}
-
-/** Gives boxes to an image that has not joined the collection yet. `labels` is what `change` will make of its item. */
-export function setLabels(
-  product: string,
-  image: object,
-  labels: Partial<TestItem>,
-  change: UpdateTestItemsRequest,
-): void {
-  // The label and the use follow from the item, which a person may still change in the filmstrip.
-  const { partLabels, boxes, setBoxes } = change
-  const changed = (it: Addition): Addition => ({
-    ...it,
-    item: { ...it.item, ...labels },
-    change: { ...it.change, ...(setBoxes ? { boxes, setBoxes } : { partLabels }) },
-  })
-  update(product, ({ all }) => ({ all: all.map((it) => (it.image === image ? changed(it) : it)) }))
-}
-
-/** The classes as a request states them. */
-const numbersOf = (classes: ClassLabel[]) => ({
-  classes: Object.fromEntries(classes.flatMap((it) => (it.object ? [] : [[it.region, it.number]]))),
-  objectClasses: classes
-    .filter(({ object }) => object)
-    .map(({ region, crop, number }) => ({ region, box: crop!, number })),
-})
-
 /** By default this forgets all images, because a new product must not get those of an abandoned one with its name. */
-export const forgetImages = (
+export function forgetImages(
   product: string,
   isForgotten: (it: Addition) => unknown = () => true,
-) =>
+): void {
+  const forgotten = additionsOf(product).all.filter(isForgotten)
+  forgetUnconfirmed((image) => forgotten.some((it) => it.image === image))
   update(product, ({ all }) => ({
     ...noRemarks,
-    all: all.filter((it) => !isForgotten(it)),
+    all: all.filter((it) => !forgotten.includes(it)),
     error: undefined,
   }))
+}
 
 /** Images can share a request if this is the same for them. */
 const batchKeyOf = ({ image, item, inBulk }: Addition) =>
   JSON.stringify([
     'file' in image && (image.serial ?? ''),
-    { ...item, boxes: [], class: item.class === wrongClass },
+    { ...item, boxes: [], class: '', partLabels: undefined },
     inBulk,
   ])
 
 /** The first of the images, and those that can share its request. */
 function nextBatch([first, ...rest]: Addition[]): Addition[] {
-  // A request with the boxes or classes of objects may name only one item.
-  if (first.change || first.item.classes.some((it) => it.object)) return [first]
   const sizeOf = ({ image }: Addition) => ('file' in image ? image.file.size : 0)
   let bytes = sizeOf(first)
   const alike = rest.filter((it) => {
-    if (it.change || batchKeyOf(it) !== batchKeyOf(first)) return false
+    if (batchKeyOf(it) !== batchKeyOf(first)) return false
     bytes += sizeOf(it)
     return bytes <= maxBytes
   })
@@ -283,34 +242,35 @@ type Sent = { items: string[] } & Partial<Remarks>
 /** The name of the set, and who changes it and why. */
 type Author = { name: string; by: string; reason: string }
 
-async function updateItems({ name, ...author }: Author, change: UpdateTestItemsRequest) {
-  if (change.items?.length === 0) return []
-  const body = { ...change, ...author }
-  return (await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body })).leftOut
+/** Labels items that have just joined, and returns the names of those that the node has left out. */
+async function labelItems(
+  { name, ...author }: Author,
+  ids: string[],
+  change: UpdateTestItemsRequest,
+) {
+  if (ids.length === 0) return []
+  const items = ids.map((id) => ({ id }))
+  return (await updateItems(name, items, { ...change, ...author })).leftOut
 }
 
-/** The node must see that it is the class which makes an image bad, so such an image arrives without a label. */
-const labelToSend = (item: TestItem) => (item.class === wrongClass ? 'unlabelled' : labelOf(item))
-
 async function sendFrames(author: Author, batch: Addition[]): Promise<Sent> {
-  const [{ item, change, inBulk }] = batch
+  const [{ item, inBulk }] = batch
   const items = batch.flatMap(({ image }) => ('result' in image ? image.result : []))
   await longCall('POST /v1/collections/{recipe}/collect', {
     path: { recipe: author.name },
     body: { results: items, by: author.by },
   })
-  const label = labelToSend(item)
+  const label = labelOf(item)
   const truth = label === 'unlabelled' ? undefined : actions[label].change!.truth
   // A label alone must not move a frame that already has a label or a use, for example from an operator's decision.
-  const isOnlyLabelled = isForTeaching(item) && !change && item.classes.length === 0
-  const stored = isOnlyLabelled ? await readItems(author.name) : []
+  const stored = isForTeaching(item) ? await readItems(author.name) : []
   const keeping = stored
     .filter((it) => items.includes(it.id) && (labelOf(it) !== 'unlabelled' || isReserved(it)))
     .map(({ id }) => id)
   const others = items.filter((id) => !keeping.includes(id))
   const leftOut = [
-    ...(await updateItems(author, { items: keeping, truth, inBulk })),
-    ...(await updateItems(author, { items: others, truth, use: item.use, inBulk })),
+    ...(await labelItems(author, keeping, { truth, inBulk })),
+    ...(await labelItems(author, others, { truth, use: item.use, inBulk })),
   ]
   return { items, leftOut }
 }
@@ -323,7 +283,7 @@ async function sendFiles({ name, ...author }: Author, batch: Addition[]): Promis
   // The images of a named test set have no use.
   if (item.use && !name.includes(':')) body.set('use', isForTeaching(item) ? 'teaching' : 'testing')
   body.set('keep_uses', 'true')
-  const label = labelToSend(item)
+  const label = labelOf(item)
   for (const { image, item: own } of batch) {
     if (!('file' in image)) continue
     if (image.serial) body.set('serial', image.serial)
@@ -334,12 +294,13 @@ async function sendFiles({ name, ...author }: Author, batch: Addition[]): Promis
 }
 
 async function send(author: Author, batch: Addition[]): Promise<Sent> {
-  const [{ image, item, yaml, change }] = batch
-  const sent = await ('file' in image ? sendFiles : sendFrames)(author, batch)
-  if (item.classes.length === 0 && !change) return sent
-  const items = sent.items.filter(Boolean)
-  const leftOut = await updateItems(author, { items, ...numbersOf(item.classes), ...change, yaml })
-  return { ...sent, leftOut: [...(sent.leftOut ?? []), ...leftOut] }
+  const sent = await ('file' in batch[0].image ? sendFiles : sendFrames)(author, batch)
+  // A request with the boxes of parts may name only one item.
+  for (const [i, { item }] of batch.entries()) {
+    const { partLabels } = item
+    if (partLabels && sent.items[i]) await labelItems(author, [sent.items[i]], { partLabels })
+  }
+  return sent
 }
 
 /** A refusal is final, so its images must not hold up the queue. Any other error is thrown again. */
@@ -383,6 +344,7 @@ export async function uploadImages(
         // The image stays the same object, so that it keeps its verdict and stays selected.
         if (items[i]) image.stored = { testSet: name, item: items[i] }
       }
+      forgetUnconfirmed((image) => !image.stored && batch.some((it) => it.image === image))
       update(name, (now) => ({
         all: now.all.flatMap((it) => {
           if (!batch.includes(it)) return it

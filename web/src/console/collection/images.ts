@@ -22,6 +22,10 @@ export function labelOf({ kind }: TestItem): 'good' | 'bad' | 'unlabelled' {
   return kind === 'TEST_KIND_DEFECT' || kind === 'TEST_KIND_ESCAPE' ? 'bad' : 'good'
 }
 
+/** Whether an image is bad, whatever its classes are. An image that only a class has made bad is of wrong_class. */
+export const hasOtherFault = (item: TestItem) =>
+  labelOf(item) === 'bad' && item.class !== 'wrong_class'
+
 export const nameOf = (item: TestItem) =>
   item.serial || item.file.split('/').at(-1) || item.id.slice(0, 8)
 

@@ -1,11 +1,12 @@
 import { useMemo, useState } from 'react'
+import { longCall } from '../../api/routes.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import type { TestItem } from '../../wire.gen.ts'
 import type { FrameFacts, StoredImage, StripImage, TestImage } from '../products/try/api.ts'
 import type { User } from '../versions/api.ts'
-import { addImages, isDue, useAdditions, type AddOptions } from './additions.ts'
+import { addImages, additionsOf, isDue, useAdditions, type AddOptions } from './additions.ts'
 import { hasImage, labelOf, nameOf } from './images.ts'
-import { readItems } from './items.ts'
+import { readItems, type ShownItem } from './items.ts'
 
 /** Milliseconds. */
 const pollInterval = 15_000
@@ -32,11 +33,34 @@ function useSameArray<T>(now: T[]): T[] {
   return now
 }
 
+/** Numbers the reads of collections in the order in which they begin. */
+let reads = 0
+
+/** The items of a collection. They are polled, and `reload` returns once it has read them again. */
+function useItems(name: string, { canChange }: User) {
+  const load = async () => ({
+    order: ++reads,
+    uploads: additionsOf(name).uploads,
+    items: canChange ? await readItems(name) : [],
+  })
+  const polled = usePolled(load, pollInterval, `${name} ${canChange} ${useAdditions(name).uploads}`)
+  const [reread, setReread] = useState<typeof polled.value>()
+  const later = (a: typeof reread, b: typeof reread) => (a && a.order > (b?.order ?? 0) ? a : b)
+  return {
+    value: later(polled.value, reread),
+    error: polled.error,
+    // If this read fails, the next poll shows the error.
+    reload: () =>
+      load().then(
+        (read) => setReread((last) => later(last, read)),
+        () => {},
+      ),
+  }
+}
+
 interface Options {
   name: string
   user: User
-  /** The node has the product, a draft of it, or images that were added for teaching it. */
-  isStored: boolean
   /** What an added file shows. */
   facts: FrameFacts
   /** The keys of the templates that are not shown. Their images are left out. */
@@ -46,14 +70,10 @@ interface Options {
 }
 
 /** A product's collection as its filmstrip shows it: first the images that were just added, and then the others by name. */
-export function useStripImages({ name, user, isStored, facts, otherKeys, byClass }: Options) {
-  const { all, uploads, isUploading } = useAdditions(name)
-  const [reloads, setReloads] = useState(0)
+export function useStripImages({ name, user, facts, otherKeys, byClass }: Options) {
+  const { all, isUploading } = useAdditions(name)
   const [chosen, select] = useState<StripImage[]>([])
-  // Teaching adds its images to the collection, even if the product is not saved yet.
-  const reads = (isStored || all.some((it) => it.joinedAt)) && user.canChange
-  const load = async () => ({ items: reads ? await readItems(name) : [], uploads })
-  const { value, error } = usePolled(load, pollInterval, `${name} ${reads} ${uploads} ${reloads}`)
+  const { value, error, reload } = useItems(name, user)
   const readAt = value?.uploads ?? 0
 
   const items = useMemo(() => {
@@ -80,7 +100,7 @@ export function useStripImages({ name, user, isStored, facts, otherKeys, byClass
   return {
     /** The images of all templates, each with its item. */
     items,
-    ...{ name, user, isStored, images, error, select },
+    ...{ name, user, images, error, select, reload },
     /** The view that an added file shows. */
     view: facts.view ?? '',
     selected: images.filter((it) => isChosen.has(it)),
@@ -91,7 +111,17 @@ export function useStripImages({ name, user, isStored, facts, otherKeys, byClass
     /** How many images are on their way into the collection. */
     arriving: all.filter((it) => (it.joinedAt ? it.joinedAt > readAt : isUploading && isDue(it)))
       .length,
-    reload: () => setReloads((n) => n + 1),
+    /** Whether an image can take labels. A file cannot until it has joined the collection. */
+    takesLabels: (image: StripImage) => Boolean(items.get(image)?.id) || 'result' in image,
+    /** Returns the item of an image that takes labels. A camera's frame joins the collection for that. */
+    async join(image: StripImage): Promise<ShownItem> {
+      const item = items.get(image)!
+      if (item.id || !('result' in image)) return item
+      const body = { results: [image.result], by: user.by }
+      await longCall('POST /v1/collections/{recipe}/collect', { path: { recipe: name }, body })
+      image.stored = { testSet: name, item: image.result }
+      return { id: image.result }
+    },
     add,
     /** Also selects the images that still need a label. */
     async addAndSelect(images: TestImage[]) {

@@ -2,43 +2,38 @@ import { useEffect, useMemo, useState, type ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { withoutKeys } from '../../problems/pageWords.ts'
-import type { StationName } from '../stations/api.ts'
+import type { UnfinishedProduct } from '../../wire.gen.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, isOpen, linkTo, modelLabels, type TabProps } from '../versions/api.ts'
-import type { CheckKind } from './editor/CheckCards.tsx'
 import { Editor } from './editor/Editor.tsx'
-import { editKey, useHistories, type Edit } from './editor/edits.ts'
+import { editKey, forget, useHistories } from './editor/edits.ts'
 import { SavingContext, type Saving } from './editor/SaveButton.tsx'
+import { finishProduct, useUnfinished } from './editor/unfinished.ts'
 import { texts } from './i18n/index.ts'
+import { DiscardDialog, NotKept } from './UnfinishedNotes.tsx'
 
-/** What New product hands to the editor. The node knows nothing of it yet. */
-export interface Beginning {
-  name: string
-  /** The recipe with its template, and without a check. */
-  blank: Omit<Edit, 'taught'>
-  check: CheckKind
-  /** Where its image was taken. */
-  station?: StationName
-}
-
-/** Stands for the saved recipe of an edit that has none, such as a new product after a reload. */
+/** Stands for the saved recipe of a product that is not created yet. */
 const nothing = { yaml: '', templates: [], models: [], base: 0 }
 
 interface Props extends TabProps {
   notes: ReactNode
-  beginning?: Beginning
-  onSaved(): void
+  /** What the node has of the product, if it is begun but not created yet. */
+  unfinished?: UnfinishedProduct
 }
 
 /** Opens the editor on the active revision, on the draft that the parameter "draft" names, or on a new product. */
-export function ChecksTab({ recipe, user, params, beginning, reload, ...props }: Props) {
+export function ChecksTab({ recipe, user, params, reload, ...props }: Props) {
   const { t } = useApp()
   const text = useTexts(texts)
   const { name } = recipe
   const key = editKey(user.identity.name, name, params.draft)
   const isEdited = Boolean(useHistories()[key]?.present)
+  const owner = { key, name, by: user.by }
+  const unfinished = useUnfinished(owner, props.unfinished, !recipe.active && !params.draft)
+  const beginning = unfinished?.kept!.beginning
+  const [asksToDiscard, setAsksToDiscard] = useState(false)
   const current = useResource(
     recipe.active &&
       apiURL('/v1/recipes/{name}/revisions/{revision}', { path: { name, revision: 0 } }),
@@ -62,7 +57,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   }
   const content = JSON.stringify(loaded)
   const stored = useMemo(() => loaded, [content])
-  const saved = stored ?? beginning?.blank ?? (isEdited ? nothing : undefined)
+  const saved = stored ?? (isEdited ? nothing : undefined)
 
   // A release first saves a draft. That draft waits for nobody, so the note on waiting drafts skips it.
   const [isReleasing, setReleasing] = useState(false)
@@ -70,6 +65,9 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   const activeModels = modelLabels(recipe.active?.model)
   useEffect(() => setReleasing(false), [recipe.active?.ref.revision, activeModels.join()])
 
+  // If the request fails, no harm is done, because the node lists no unfinished product that has been created.
+  const endEdit = () =>
+    unfinished ? void finishProduct(owner).catch(() => forget(key)) : forget(key)
   const saving: Saving = {
     isNew: !recipe.active,
     active,
@@ -77,11 +75,11 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
     reason: draft && withoutKeys(draft.reason),
     setReleasing,
     onKept(id, refused) {
-      props.onSaved()
+      endEdit()
       go(linkTo(name, 'revisions', { draft: id, refused: refused ? '1' : '' }))
     },
     onReleased(released) {
-      props.onSaved()
+      endEdit()
       current.reload()
       reload({ revision: released })
       go(recipe.active ? linkTo(name) : linkTo(name, 'run', beginning?.station))
@@ -94,6 +92,7 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
   const notes = (
     <>
       {props.notes}
+      <NotKept owner={owner} failure={unfinished?.failure} />
       <ErrorText error={opened.error ?? current.error} />
       {named && (
         <Note tone="neutral">
@@ -122,10 +121,11 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
     </>
   )
   if (!saved) {
+    const isComing = recipe.active || params.draft || props.unfinished
     return (
       <div className="sheet">
         {notes}
-        <p className="muted">{recipe.active || params.draft ? t.loading : text.unknown(name)}</p>
+        <p className="muted">{isComing ? t.loading : text.unknown(name)}</p>
       </div>
     )
   }
@@ -135,9 +135,19 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
         {...{ name, saved, active, notes, user }}
         editKey={key}
         isDraft={Boolean(params.draft)}
-        isStored={Boolean(recipe.active) || recipe.drafts.some(isOpen)}
-        firstCheck={stored ? undefined : beginning?.check}
+        firstCheck={beginning?.check}
+        onDiscard={unfinished && (() => setAsksToDiscard(true))}
       />
+      {asksToDiscard && (
+        <DiscardDialog
+          owner={owner}
+          onDiscarded={() => {
+            reload()
+            go('#products')
+          }}
+          onClose={() => setAsksToDiscard(false)}
+        />
+      )}
     </SavingContext>
   )
 }

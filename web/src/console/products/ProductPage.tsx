@@ -1,7 +1,7 @@
 import { Activity, useEffect, useState, type ReactNode } from 'react'
 import type { Params } from '../../app/route.ts'
 import { WarningList, Warnings } from '../../problems/Warnings.tsx'
-import type { ListProductsResponse, Recipe } from '../../wire.gen.ts'
+import type { ListProductsResponse, Recipe, UnfinishedProduct } from '../../wire.gen.ts'
 import { RunTab } from '../start/RunTab.tsx'
 import { apiURL } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
@@ -22,7 +22,7 @@ import {
 } from '../versions/api.ts'
 import { texts as versionTexts } from '../versions/i18n/index.ts'
 import { VersionsTab } from '../versions/VersionsTab.tsx'
-import { ChecksTab, type Beginning } from './ChecksTab.tsx'
+import { ChecksTab } from './ChecksTab.tsx'
 import { texts } from './i18n/index.ts'
 import { ProductQuality, ProductState } from './ProductState.tsx'
 
@@ -44,8 +44,7 @@ interface Props extends TabProps {
   notes: ReactNode
   /** Present for those who may change the product. */
   taught?: Resource<ListProductsResponse>
-  beginning?: Beginning
-  onSaved(): void
+  unfinished?: UnfinishedProduct
 }
 
 /** Everything about one product, under one slim header. */
@@ -86,7 +85,6 @@ export function ProductPage(props: Props) {
     linkTo(name, sections[to][0], to !== 'checks' || editsOpenDraft ? opened[to] : {})
 
   const isStored = Boolean(active) || recipe.revisions.length + recipe.drafts.length > 0
-  const takesImages = Boolean(active) || openDrafts.length > 0
   const offered = { checks: true, images: isStored, run: active, versions: isStored }
   const tabs = sectionNames
     .filter((it) => offered[it] || it === section)
@@ -103,7 +101,7 @@ export function ProductPage(props: Props) {
   const notes = (
     <>
       {props.notes}
-      {user.canChange && <ImageNotes product={name} sends={takesImages ? isDue : undefined} />}
+      {user.canChange && <ImageNotes product={name} sends={isDue} />}
       {isRetirement(recipe.revisions[0]) && (
         <Note tone="neutral">{versionText.summary.retired}</Note>
       )}
@@ -137,8 +135,7 @@ export function ProductPage(props: Props) {
             {...tabProps}
             params={opened.checks}
             notes={notes}
-            beginning={props.beginning}
-            onSaved={props.onSaved}
+            unfinished={props.unfinished}
           />
         </Activity>
       )}

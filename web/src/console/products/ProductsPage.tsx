@@ -7,6 +7,7 @@ import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import { ChangeWarnings, WarningList, type Changed } from '../../problems/Warnings.tsx'
 import { useLatest } from '../../ui/hooks.ts'
+import { BoxQuestion } from '../collection/BoxQuestion.tsx'
 import { NewProduct } from '../start/NewProduct.tsx'
 import { ErrorText, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -21,8 +22,7 @@ import {
 } from '../versions/api.ts'
 import { texts as versionTexts } from '../versions/i18n/index.ts'
 import { Models } from '../versions/Models.tsx'
-import type { Beginning } from './ChecksTab.tsx'
-import { editKey, useHistories } from './editor/edits.ts'
+import { editKey, isUnsaved, useHistories } from './editor/edits.ts'
 import { texts } from './i18n/index.ts'
 import { ProductPage } from './ProductPage.tsx'
 import { ProductList } from './ProductList.tsx'
@@ -39,14 +39,16 @@ function useProducts(canChange: boolean) {
   const revisions = useResource(apiURL('/v1/recipes/revisions'))
   const drafts = useResource(apiURL('/v1/drafts', { query: { all: true, page_size: 1000 } }))
   const taught = useResource(canChange ? apiURL('/v1/products') : undefined, slowly)
+  const unfinished = useResource(canChange ? apiURL('/v1/unfinished-products') : undefined)
   const [changed, setChanged] = useState<Changed | null>()
-  const lists = [recipes, revisions, drafts]
+  const lists = [recipes, revisions, drafts, ...(canChange ? [unfinished] : [])]
   const loaded = lists.every((it) => it.value ?? it.error) ? recipes.value : undefined
   return {
     products:
       loaded &&
       historiesOf(loaded.recipes, revisions.value?.revisions ?? [], drafts.value?.drafts ?? []),
     taught,
+    unfinished: unfinished.value?.products ?? [],
     error: lists.find((it) => it.error)?.error,
     changed,
     warnings: recipes.value?.codedProblems ?? [],
@@ -64,14 +66,13 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
   const versionText = useTexts(versionTexts)
   const canChange = canChangeRecipes(identity)
   const user: User = { identity, by: operator, canChange, seesReports: !identity.lines?.length }
-  const { products, taught, error, changed, warnings, reload } = useProducts(canChange)
-  const [beginnings, setBeginnings] = useState<Beginning[]>([])
+  const { products, taught, unfinished, error, changed, warnings, reload } = useProducts(canChange)
 
-  // A product that is not saved yet exists only in this browser tab.
-  const edited = Object.entries(useHistories()).flatMap(([key, history]) => {
+  const unsaved = Object.entries(useHistories()).flatMap(([key, history]) => {
     const [, product] = JSON.parse(key) as string[]
-    return history?.present && key === editKey(identity.name, product) ? [product] : []
+    return isUnsaved(history) && key === editKey(identity.name, product) ? [product] : []
   })
+  const edited = [...unsaved, ...unfinished.map((it) => it.name)]
   const find = (wanted: string) =>
     products?.find((it) => it.name === wanted) ?? withoutHistory(wanted)
   const names = [...new Set([...(products ?? []).map((it) => it.name), ...edited])]
@@ -125,9 +126,9 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
             user={user}
             notes={notes}
             taken={names.filter((it) => find(it).active || edited.includes(it))}
-            onBegun={(beginning) => {
-              setBeginnings([beginning, ...beginnings])
-              leaveForm(linkTo(beginning.name))
+            onBegun={(begun) => {
+              reload()
+              leaveForm(linkTo(begun))
             }}
             onCreated={(created, station, tab = 'run') => {
               reload()
@@ -168,10 +169,10 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
           {...{ tab, user, params, notes, reload }}
           recipe={find(name)}
           taught={canChange ? taught : undefined}
-          beginning={beginnings.find((it) => it.name === name)}
-          onSaved={() => setBeginnings(beginnings.filter((it) => it.name !== name))}
+          unfinished={unfinished.find((it) => it.name === name)}
         />
       )}
+      <BoxQuestion />
     </>
   )
 }

@@ -1,15 +1,16 @@
 import { ArrowLeft, Grid3x3 } from 'lucide-react'
-import { useState, type ReactNode } from 'react'
+import { useEffect, useState, type ReactNode } from 'react'
 import { href, navigate, type Params } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import { addImages, forgetImages } from '../collection/additions.ts'
 import { ImportProduct } from '../products/Archive.tsx'
-import type { Beginning } from '../products/ChecksTab.tsx'
 import { CheckCards, CheckChoices, type CheckKind } from '../products/editor/CheckCards.tsx'
+import { editKey } from '../products/editor/edits.ts'
 import { firstEdit } from '../products/editor/firstEdit.ts'
 import { texts as editorTexts } from '../products/editor/i18n/index.ts'
-import { factsOf, parseRecipe } from '../products/editor/recipe.ts'
+import { cropsOf, factsOf, parseRecipe } from '../products/editor/recipe.ts'
 import { checksOf } from '../products/editor/toolKinds.ts'
+import { beginProduct } from '../products/editor/unfinished.ts'
 import { FromModel } from '../products/FromModel.tsx'
 import { filesIn, type Template, type TestImage } from '../products/try/api.ts'
 import { FileThumbnail } from '../products/try/Filmstrip.tsx'
@@ -37,7 +38,7 @@ interface Props {
   /** The names of the products that exist. */
   taken: string[]
   /** The product goes on in the editor. */
-  onBegun(beginning: Beginning): void
+  onBegun(name: string): void
   /** The product was taught or made from a model, and is active. */
   onCreated(name: string, station?: StationName, tab?: Tab): void
 }
@@ -64,6 +65,12 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
     })
   // The card adds the images. They stay with the product if the engineer then chooses another check of that card.
   const isFirstStep = !params.check
+  // Until then, only this browser tab has them.
+  useEffect(() => {
+    const ask = (event: Event) => event.preventDefault()
+    if (images && isFirstStep) addEventListener('beforeunload', ask)
+    return () => removeEventListener('beforeunload', ask)
+  }, [images, isFirstStep])
   const beginInEditor = (check: CheckKind) =>
     request.run(async () => {
       const { all, count, label, template, optics } = images!
@@ -73,7 +80,9 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
         const labelling = check === 'kind' ? { byClass: true } : { label }
         await addImages(name, all, { ...factsOf(parseRecipe(blank.yaml)!, 'part'), ...labelling })
       }
-      onBegun({ name, check, station, blank })
+      const owner = { key: editKey(user.identity.name, name), name, by: user.by }
+      await beginProduct(owner, { ...blank, taught: cropsOf(blank) }, { check, station })
+      onBegun(name)
     })
   const choose = (check: CheckKind) => {
     if (isFirstStep) forgetImages(name)

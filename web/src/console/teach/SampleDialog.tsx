@@ -3,6 +3,7 @@ import { Dialog } from '../../ui/Dialog.tsx'
 import type { Size } from '../../viewer/geometry.ts'
 import type { Box } from '../../wire.gen.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
+import { once } from '../ui/once.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { texts } from './i18n/index.ts'
@@ -88,12 +89,12 @@ export function SampleDialog({ teaching, sample }: { teaching: Teaching; sample:
           {text.back}
         </button>
         {guess && (
-          <button className="button-secondary" onClick={() => leave(1, [])}>
+          <button className="button-secondary" {...once(() => leave(1, []))}>
             {text.noBox}
           </button>
         )}
         {isSuspect && (
-          <button className="button-secondary" onClick={() => leave(1, [guess])}>
+          <button className="button-secondary" {...once(() => leave(1, [guess]))}>
             {text.defectIsThere}
           </button>
         )}
@@ -101,8 +102,7 @@ export function SampleDialog({ teaching, sample }: { teaching: Teaching; sample:
           ref={primary}
           disabled={isSuspect}
           className="button-primary"
-          onKeyDown={(event) => event.repeat && event.preventDefault()} // a held key would accept unseen guesses
-          onClick={() => leave(1, guess ? [guess] : boxes)}
+          {...once(() => leave(1, guess ? [guess] : boxes))}
         >
           {guess && !isSuspect ? text.acceptGuess : text.next} <kbd aria-hidden="true">Enter</kbd>
         </button>

@@ -77,7 +77,7 @@ function Form({ name, user, isTaken, station, rendered, onCreated }: Props) {
       ...work,
     })
   }
-  const collection = useStripImages({ name, user, isStored: true, facts: {}, otherKeys: [] })
+  const collection = useStripImages({ name, user, facts: {}, otherKeys: [] })
   const teaching = useTeaching({ collection, isReleased: isTaken, onlyOwn: true, send: post })
   const { request, samples, earlier, good, bad, answer, settings, isCurrent, isLoading } = teaching
   const { ignore, outline } = settings

@@ -3,10 +3,10 @@ import { useApp } from '../../app/context.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import { forgetImages } from '../collection/additions.ts'
-import { readItems } from '../collection/items.ts'
+import { readItems, removeItems } from '../collection/items.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { removeAttempts, removeItems } from './api.ts'
+import { beforeRelease, removeAttempts } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { restore, save, unfinishedProducts, type Owner } from './storage.ts'
 
@@ -31,7 +31,7 @@ export function UnfinishedTeaching({ taken, onContinue }: Props) {
       if (!recipes.some(({ ref }) => ref?.name === name)) {
         const ids = (await readItems(name)).map(({ id }) => id)
         const own = ids.filter((id) => restore(owner)?.own.includes(id))
-        await removeItems(name, own, operator)
+        await removeItems(name, own, operator, beforeRelease)
         forgetImages(name)
         await removeAttempts(name, operator)
       }

@@ -44,19 +44,6 @@ export async function removeAttempts(name: string, by: string): Promise<void> {
 /** The reason that the audit log gets for a change of an image that protects no release yet. */
 export const beforeRelease = 'corrected before the first release'
 
-export async function removeItems(
-  name: string,
-  items: string[],
-  by: string,
-  reason = beforeRelease,
-) {
-  if (items.length === 0) return
-  await call('POST /v1/testsets/{name}/items/remove', {
-    path: { name },
-    body: { items, by, reason },
-  })
-}
-
 /** Lists results, setup frames among them. */
 export async function listFrames(filter: Query<'GET /v1/results'>): Promise<Result[]> {
   return (await call('GET /v1/results', { query: { simulated: 'include', ...filter } })).results

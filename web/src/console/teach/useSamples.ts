@@ -1,16 +1,14 @@
-import { useState } from 'react'
-import { longCall } from '../../api/routes.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Box, UpdateTestItemsRequest } from '../../wire.gen.ts'
 import { isDueForTeaching, useAdditions } from '../collection/additions.ts'
 import { texts } from '../collection/i18n/index.ts'
 import { actions, isForTeaching, isReserved, labelOf, nameOf } from '../collection/images.ts'
+import { removeItems, updateItems } from '../collection/items.ts'
 import { useReasonPrompt } from '../collection/useReasonPrompt.tsx'
 import type { StripImages } from '../collection/useStripImages.ts'
-import type { StripImage } from '../products/try/api.ts'
 import type { Label } from '../products/try/folders.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { beforeRelease, removeItems } from './api.ts'
+import { beforeRelease } from './api.ts'
 import type { Sample } from './samples.ts'
 
 export const cornersOf = (boxes: Box[]) =>
@@ -32,8 +30,6 @@ export function useSamples(collection: StripImages, { isReleased, onlyOwn, ownBe
   const { all, reading } = useAdditions(name)
   const correction = useRequest()
   const prompt = useReasonPrompt()
-  // A correction must show before the collection has been read again.
-  const [corrected, setCorrected] = useState(new Map<StripImage, Partial<Sample>>())
   const own = new Set([...ownBefore, ...all.flatMap(({ image }) => image.stored?.item ?? [])])
   const labelled = collection.images.flatMap((image): Sample[] => {
     const item = collection.itemOf(image)
@@ -41,25 +37,16 @@ export function useSamples(collection: StripImages, { isReleased, onlyOwn, ownBe
     const label = labelOf(item)
     if (!id || label === 'unlabelled') return []
     const facts = { name: nameOf(item), isReserved: isReserved(item), isOwn: own.has(id) }
-    return [{ id, image, item, label, boxes, ...facts, ...corrected.get(image) }]
+    return [{ id, image, item, label, boxes, ...facts }]
   })
 
   const correct = (edit: (reason: string) => Promise<void>) =>
     correction.run(() => (isReleased ? prompt.attempt(edit) : edit(beforeRelease)))
-  const update = (
-    sample: Sample,
-    change: UpdateTestItemsRequest,
-    to: Partial<Sample>,
-    onDone?: () => void,
-  ) =>
+  const update = (sample: Sample, change: UpdateTestItemsRequest, onDone?: () => void) =>
     correct(async (reason) => {
-      const { leftOut } = await longCall('POST /v1/testsets/{name}/items/update', {
-        path: { name },
-        body: { ...change, items: [sample.id], by: user.by, reason },
-      })
+      const body = { ...change, by: user.by, reason }
+      const { leftOut } = await updateItems(name, [sample.item], body).finally(collection.reload)
       if (leftOut.length > 0) throw new Error(text.leftOut(leftOut.join(', ')))
-      setCorrected((old) => new Map(old).set(sample.image, { ...old.get(sample.image), ...to }))
-      collection.reload()
       onDone?.()
     })
   return {
@@ -74,12 +61,12 @@ export function useSamples(collection: StripImages, { isReleased, onlyOwn, ownBe
     correction,
     reasonDialog: prompt.dialog,
     relabel(sample: Sample, label: Label) {
-      if (label !== sample.label) update(sample, actions[label].change!, { label, boxes: [] })
+      if (label !== sample.label) update(sample, actions[label].change!)
     },
     mark(sample: Sample, boxes: Box[], onDone: () => void) {
       if (correction.busy) return // a second key press must not skip an image
       if (cornersOf(boxes) === cornersOf(sample.boxes)) onDone()
-      else update(sample, { setBoxes: true, boxes }, { boxes }, onDone)
+      else update(sample, { setBoxes: true, boxes }, onDone)
     },
     remove: (ids: string[]) =>
       correct((reason) => removeItems(name, ids, user.by, reason).then(collection.reload)),

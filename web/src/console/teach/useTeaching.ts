@@ -3,8 +3,9 @@ import { call } from '../../api/routes.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Box, Point, ScreenedImage, TeachCollectionResponse } from '../../wire.gen.ts'
+import { removeItems } from '../collection/items.ts'
 import type { StripImages } from '../collection/useStripImages.ts'
-import { removeItems, type TeachingParams } from './api.ts'
+import { beforeRelease, type TeachingParams } from './api.ts'
 import type { Sample } from './samples.ts'
 import * as storage from './storage.ts'
 import { cornersOf, useSamples } from './useSamples.ts'
@@ -218,6 +219,7 @@ export function useTeaching(options: Options) {
         product,
         unlearned.map(({ id }) => id),
         user.by,
+        beforeRelease,
       )
     },
     show: (shown: Sample[]) => setTour(tourOf(shown)),

@@ -6,6 +6,7 @@ import { formatDateTime } from '../../i18n/index.ts'
 import { fromLocalTime, toLocalTime } from '../../i18n/time.ts'
 import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
+import { once } from '../ui/once.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo } from './api.ts'
 import { texts } from './i18n/index.ts'
@@ -15,6 +16,8 @@ export function Button(props: {
   disabled?: boolean
   /** The name that is read out, where several buttons have one text. */
   label?: string
+  /** The button confirms something, so a double click counts as one click. */
+  confirms?: boolean
   children: string
   onClick(): void
 }) {
@@ -24,7 +27,7 @@ export function Button(props: {
       className={props.primary ? 'button-primary' : 'button-secondary'}
       aria-label={props.label && `${props.children}: ${props.label}`}
       disabled={props.disabled}
-      onClick={props.onClick}
+      {...(props.confirms ? once(props.onClick) : { onClick: props.onClick })}
     >
       {props.children}
     </button>

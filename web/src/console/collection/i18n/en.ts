@@ -95,6 +95,16 @@ export const en = {
   noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
   missing: (n: number) => `Entries whose image is not kept, and cannot be tested: ${n}.`,
   dropped: (n: number) => `Older images that were dropped to make room: ${n}.`,
+  conflict:
+    'Somebody else has changed these labels in the meantime, so your change was not saved. Look at them again.',
+  boxQuestion: {
+    title: 'What do the boxes mark?',
+    found: (n: number) => `The folder was given as good, but has boxes in ${count(n, 'image')}.`,
+    parts: 'They mark parts',
+    defects: 'They mark defects',
+    effect:
+      'Boxes around parts leave their images good, and serve to count or find the parts. A box around a defect makes its image bad.',
+  },
   strip: {
     selected: (n: number) => `${n} selected`,
     arriving: (n: number) => `Adding ${count(n, 'image')}…`,

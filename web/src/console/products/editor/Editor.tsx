@@ -21,7 +21,7 @@ import { refusalOf, regionResults } from '../try/TryResult.tsx'
 import { useAnswer, type Answer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
-import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
+import { historyOf, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
 import { wasFittedTo } from './limits/fitted.ts'
 import { LimitsButton } from './limits/LimitsButton.tsx'
@@ -32,6 +32,7 @@ import { cropsOf, factsOf, lacksClasses, modelOf, parseRecipe, textAt } from './
 import { toolPath, toolsOf } from './recipe.ts'
 import { SaveButton } from './SaveButton.tsx'
 import './style.css'
+import { unlimitedCounts } from './tools/detector/counts.ts'
 import { useTemplate } from './useTemplate.ts'
 import { Workbench } from './Workbench.tsx'
 import { valueAt } from './yamlEdit.ts'
@@ -51,14 +52,14 @@ interface Props {
   /** Absent if the product has no active revision. */
   active?: { revision: number } & Pick<GetRecipeResponse, 'yaml' | 'templates'>
   user: User
-  /** The node has the product, or a draft of it. */
-  isStored: boolean
   /** `saved` is a draft. */
   isDraft: boolean
   /** Stand at the top of the panel. */
   notes?: ReactNode
   /** Is added at once, if the recipe has no check. */
   firstCheck?: CheckKind
+  /** Takes the place of going back to `saved`. */
+  onDiscard?(): void
 }
 
 const sameRecipe = (a: Unsaved, b: Unsaved) =>
@@ -66,7 +67,8 @@ const sameRecipe = (a: Unsaved, b: Unsaved) =>
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
 export function Editor(props: Props) {
-  const { name, editKey, saved, active, user, isStored, isDraft, notes, firstCheck } = props
+  const { name, editKey, saved, active, user, isDraft, notes, firstCheck } = props
+  const { onDiscard = () => record(editKey) } = props
   const readOnly = !user.canChange
   const text = useTexts(texts)
   const history = useHistories()[editKey]
@@ -103,8 +105,8 @@ export function Editor(props: Props) {
   if (recipe && textAt(recipe, ['name']) !== name) {
     problems.push({ line: 0, column: 0, field: 'name', problem: text.keepName(name), remedy: '' })
   }
-  // A finder whose objects nothing checks would pass them all.
-  const idle = idleFinders(recipe ?? {})
+  // A finder whose objects nothing checks would pass them all, and so would a count without a limit.
+  const idle = [...idleFinders(recipe ?? {}), ...unlimitedCounts(recipe ?? {})]
   const isBlocked = isEmpty || problems.length + missing.length + idle.length > 0
 
   const template = useTemplate(recipe ?? {}, edit.templates)
@@ -113,7 +115,7 @@ export function Editor(props: Props) {
   const facts = factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : '')
   const otherKeys = template.keys.filter((key) => key !== template.key)
   const byClass = toolsOf(recipe ?? {}).some((it) => valueAt(recipe, [...toolPath(it), 'sort']))
-  const collection = useStripImages({ name, user, isStored, facts, otherKeys, byClass })
+  const collection = useStripImages({ name, user, facts, otherKeys, byClass })
   const trial = useTrial(
     readOnly || isBlocked || template.pending ? undefined : unsaved,
     { ...facts, optics: template.optics },
@@ -146,7 +148,7 @@ export function Editor(props: Props) {
   }
 
   const change: Editing['change'] = (to, source) => {
-    const now = presentEdit(editKey) ?? opened
+    const now = historyOf(editKey)?.present ?? opened
     const next = { ...now, ...to(now) }
     if (JSON.stringify(next) === JSON.stringify(now)) return // Undo would seem to do nothing
     record(
@@ -195,13 +197,13 @@ export function Editor(props: Props) {
         <IconButton title={text.undo} Icon={Undo2} onClick={() => undo(editKey)} />
       )}
       {isDirty && (
-        <button className="tool-button" onClick={() => record(editKey)}>
+        <button className="tool-button" onClick={() => onDiscard()}>
           {text.discard}
         </button>
       )}
       <span className="grow" />
       {!isEmpty && <LimitsButton disabled={isBlocked || check.pending || template.pending} />}
-      <SaveButton editKey={editKey} canSave={isDirty && !isBlocked && !check.pending} />
+      <SaveButton canSave={isDirty && !isBlocked && !check.pending} />
     </div>
   )
   return (
@@ -265,6 +267,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
     return [name, describeProblem(problem, !name)].filter(Boolean).join(': ')
   }
   const [first] = problems
+  const unlimited = unlimitedCounts(recipe).map((tool) => tool || text.wholeImage)
   const isRefused =
     response &&
     parseVerdict(response.judgement.verdict) === 'UNDETERMINED' &&
@@ -277,6 +280,7 @@ function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
         </p>
       )}
       {idleFinders(recipe).length > 0 && <p>{objectText.toChoose}</p>}
+      {unlimited.length > 0 && <p>{text.toLimit(unlimited.join(', '))}</p>}
       {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
       {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
       {isRefused && (

@@ -15,7 +15,6 @@ import { texts } from '../i18n/index.ts'
 import { toEdited, toForm } from '../try/api.ts'
 import { useAnswer } from '../try/useAnswer.ts'
 import { useEditing } from './context.ts'
-import { forget } from './edits.ts'
 
 /** What saving needs from the product's page. */
 export interface Saving {
@@ -34,7 +33,7 @@ export interface Saving {
 
 export const SavingContext = createContext<Saving | null>(null)
 
-function useSave(editKey: string) {
+function useSave() {
   const { operator: by } = useApp()
   const { edit } = useEditing()
   const saving = useContext(SavingContext)!
@@ -50,7 +49,6 @@ function useSave(editKey: string) {
   }
   const keep = async (reason: string, work: Work) => {
     saving.onKept(await save(reason, work), false)
-    forget(editKey)
   }
   const release = async (reason: string, work: Work) => {
     saving.setReleasing(true)
@@ -73,16 +71,15 @@ function useSave(editKey: string) {
     } finally {
       setWaiting(false)
     }
-    forget(editKey)
   }
   return { keep, release, waiting }
 }
 
 /** A new product replaces no version, so it has no change to confirm and needs no reason. */
-export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boolean }) {
+export function SaveButton({ canSave }: { canSave: boolean }) {
   const text = useTexts(texts).save
   const { isNew, reason = text.firstReason } = useContext(SavingContext)!
-  const { release } = useSave(editKey)
+  const { release } = useSave()
   const { busy, error, run, cancel } = useRequest()
   const [open, setOpen] = useState(false)
   const press = () => (isNew ? run((work) => release(reason, work)) : setOpen(true))
@@ -91,7 +88,7 @@ export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boo
       <button className="button-primary" disabled={!canSave || busy} onClick={press}>
         {isNew ? text.create : text.action}
       </button>
-      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
+      {open && <SaveDialog onClose={() => setOpen(false)} />}
       {/* The dialog is modal, because an edit that is made meanwhile would be lost. */}
       {busy && (
         <Dialog title={text.create} persistent onClose={cancel}>
@@ -104,11 +101,11 @@ export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boo
 }
 
 /** Shows the change in words, and asks for one reason that serves both the draft and its release. */
-function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) {
+function SaveDialog({ onClose }: { onClose(): void }) {
   const text = useTexts(texts).save
   const { name, edit, outdated } = useEditing()
   const { active, activeModels, reason } = useContext(SavingContext)!
-  const { keep, release, waiting } = useSave(editKey)
+  const { keep, release, waiting } = useSave()
   const checkCameras = (signal: AbortSignal) =>
     longCall('POST /v1/recipes/check', {
       body: toForm({ edited: toEdited(edit), checkCameras: true }, edit.templates),

@@ -81,9 +81,7 @@ function Form({
   const model = modelOf(recipe, tool)
   const checksObjects = shapesOf(recipe).some((it) => it.finder && toolOf(recipe, it) === tool)
   const [isNew] = useState(missing.includes(model))
-  const [wantsOnlyOwn, setOnlyOwn] = useState(false)
-  // An abandoned product of the same name may have left images.
-  const onlyOwn = wantsOnlyOwn || !collection.isStored
+  const [onlyOwn, setOnlyOwn] = useState(false)
   const [raisedBudget, setRaisedBudget] = useState(0)
   const [rejectNotes, setRejectNotes] = useState<Problem[]>([])
 
@@ -199,13 +197,9 @@ function Form({
           recipe={name}
           onChosen={(images, label) => collection.add(images, { label, use: 'IMAGE_USE_TEACHING' })}
         />
-        {collection.isStored && teaching.own.length > 0 && teaching.earlier.length > 0 && (
+        {teaching.own.length > 0 && teaching.earlier.length > 0 && (
           <label className="check">
-            <input
-              type="checkbox"
-              checked={wantsOnlyOwn}
-              onChange={() => setOnlyOwn(!wantsOnlyOwn)}
-            />
+            <input type="checkbox" checked={onlyOwn} onChange={() => setOnlyOwn(!onlyOwn)} />
             {text.onlyNew}
           </label>
         )}

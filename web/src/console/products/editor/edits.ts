@@ -1,7 +1,9 @@
-// The unsaved edits of this browser tab. They outlast every view, and a reload; closing the tab asks first.
+// The unsaved edits of this browser tab. They outlast every view, and a reload; closing the tab asks first. The node
+// keeps those of a product that is not created yet: see unfinished.ts.
 import { useSyncExternalStore } from 'react'
 import { ownerOf } from '../../../auth/api.ts'
 import type { Unsaved } from '../try/api.ts'
+import type { Kept } from './unfinished.ts'
 
 /** A recipe as it is on the screen. */
 export interface Edit extends Unsaved {
@@ -11,13 +13,22 @@ export interface Edit extends Unsaved {
   taught: Record<string, string | undefined>
 }
 
-interface History {
+export interface History {
   /** Undefined stands for the saved recipe. */
   present?: Edit
   past: (Edit | undefined)[]
   /** What made the last step. Typing in one field is one step. */
   source?: string
+  /** What the node has of a product that is not created yet. */
+  kept?: Kept
+  /** Why the node does not have the present edit of such a product. */
+  failure?: { message: string; isConflict: boolean }
 }
+
+/** Whether there is an edit that only this browser tab has. */
+export const isUnsaved = (history?: History) =>
+  Boolean(history?.present) &&
+  JSON.stringify(history!.present) !== JSON.stringify(history!.kept?.edit)
 
 const storageKey = 'assay.edits'
 const maxSteps = 100
@@ -34,15 +45,16 @@ function restore(): Record<string, History | undefined> {
 let histories = restore()
 const listeners = new Set<() => void>()
 
-function store(key: string, history?: History): void {
+export function store(key: string, history?: History): void {
   histories = { ...histories, [key]: history }
-  const kept = Object.entries(histories).flatMap(([name, steps]) => {
-    const present = steps?.present
-    const templates = present?.templates.filter(({ sha256 }) => sha256)
-    return present ? [[name, { present: { ...present, templates }, past: [] }]] : []
+  const unsaved = Object.entries(histories).flatMap(([name, steps]) => {
+    if (!isUnsaved(steps)) return []
+    const { present, kept } = steps!
+    const templates = present!.templates.filter(({ sha256 }) => sha256)
+    return [[name, { present: { ...present, templates }, kept, past: [] }]]
   })
   try {
-    sessionStorage.setItem(storageKey, JSON.stringify(Object.fromEntries(kept)))
+    sessionStorage.setItem(storageKey, JSON.stringify(Object.fromEntries(unsaved)))
   } catch {
     // without the storage, the question before leaving is the only guard
   }
@@ -51,7 +63,7 @@ function store(key: string, history?: History): void {
 
 // Not in an effect: those of a hidden page are cleaned up.
 addEventListener('beforeunload', (event) => {
-  if (Object.values(histories).some((history) => history?.present)) event.preventDefault()
+  if (Object.values(histories).some(isUnsaved)) event.preventDefault()
 })
 
 function subscribe(listener: () => void) {
@@ -65,19 +77,20 @@ export const useHistories = () => useSyncExternalStore(subscribe, () => historie
 export const editKey = (user: string, product: string, draft = '') =>
   JSON.stringify([ownerOf(user), product, draft])
 
-export const presentEdit = (key: string) => histories[key]?.present
+export const historyOf = (key: string) => histories[key]
 
 /** Adds a step that can be undone. Without an edit, it discards. */
 export function record(key: string, present?: Edit, source?: string): void {
   const last = histories[key] ?? { past: [] }
   const continues = source !== undefined && source === last.source
   const past = continues ? last.past : [...last.past, last.present].slice(-maxSteps)
-  store(key, { present, past, source })
+  store(key, { ...last, present, past, source })
 }
 
 export function undo(key: string): void {
-  const past = histories[key]?.past ?? []
-  if (past.length > 0) store(key, { present: past.at(-1), past: past.slice(0, -1) })
+  const { past = [], ...rest } = histories[key] ?? {}
+  if (past.length === 0) return
+  store(key, { ...rest, present: past.at(-1), past: past.slice(0, -1), source: undefined })
 }
 
 export const forget = (key: string) => store(key)

@@ -36,14 +36,19 @@ function overruledCamera(recipe: Recipe, all: Calibration[], size: Size, origin:
   return lens && cameraOf(lens)
 }
 
-/** The size of the product's frames, if the template shows only a part that was cut out of such a frame. */
-function frameAround(recipe: Recipe, key: string, template: Size): Size | undefined {
+/** The size that the recipe demands of the frames for a template, if any. */
+export function statedSize(recipe: Recipe, key: string): Size | undefined {
   const size = [[], [key], ['*']]
     .map((view) => listAt(recipe, ['image', 'size', ...view]))
     .find((it) => isNumbers(it, 2))
+  return size && { width: size[0], height: size[1] }
+}
+
+/** The size of the product's frames, if the template shows only a part that was cut out of such a frame. */
+function frameAround(recipe: Recipe, key: string, template: Size): Size | undefined {
+  const size = statedSize(recipe, key)
   if (!size || !isLocator(textAt(recipe, ['reference', 'align']))) return undefined
-  const [width, height] = size
-  return width === template.width && height === template.height ? undefined : { width, height }
+  return size.width === template.width && size.height === template.height ? undefined : size
 }
 
 /** The template that the editor shows, with its pixels and its scale. */

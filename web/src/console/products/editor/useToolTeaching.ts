@@ -2,7 +2,6 @@ import { useEffect, useState } from 'react'
 import { apiURL, call, longCall } from '../../../api/routes.ts'
 import { useRequest } from '../../../ui/hooks.ts'
 import type { TeachCollectionRequest, TeachCollectionResponse } from '../../../wire.gen.ts'
-import { additionsOf, isDueForTeaching, uploadImages } from '../../collection/additions.ts'
 import { newJobID } from '../../teach/useTeaching.ts'
 import { useResource } from '../../ui/useResource.ts'
 import { toEdited, toForm } from '../try/api.ts'
@@ -28,8 +27,8 @@ interface Outcome {
 interface Examples {
   /** Changes whenever the model would learn something else. */
   state: string
-  /** The ids of the images to teach from. It is called after the images have joined the collection. */
-  items(): string[]
+  /** Adapts the recipe to the examples before the model learns them. */
+  prepare?(yaml: string): string
   /** Takes over what teaching has written into the recipe. */
   adopt(yaml: string, taught: TeachCollectionResponse): string
 }
@@ -44,7 +43,10 @@ function withDependents(edit: Edit, { dependents, yaml: written }: TeachCollecti
 }
 
 /** Teaches a tool's model from labelled images of the collection, and lets the edit judge with the new version. */
-export function useToolTeaching(tool: string, { state, items, adopt }: Examples) {
+export function useToolTeaching(
+  tool: string,
+  { state, prepare = (yaml) => yaml, adopt }: Examples,
+) {
   const { name, edit, recipe, collection, change } = useEditing()
   const request = useRequest()
   const stopping = useRequest()
@@ -58,15 +60,10 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
   const teach = () =>
     request.run(async (work) => {
       const { by } = collection.user
-      await uploadImages(name, by, isDueForTeaching)
-      const { error } = additionsOf(name)
-      if (error) throw new Error(error)
       jobs.set(model, jobs.get(model) ?? newJobID())
       const body = {
-        edited: toEdited(edit),
+        edited: toEdited({ ...edit, yaml: prepare(edit.yaml) }),
         tool,
-        // An abandoned product of the same name may have left images, which the dialog has not shown yet.
-        items: collection.isStored ? [] : [...new Set(items())],
         noDraft: true,
         job: jobs.get(model),
         by,
@@ -81,7 +78,7 @@ export function useToolTeaching(tool: string, { state, items, adopt }: Examples)
       const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
       const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
       change((now) => {
-        const limited = withTaughtImageLimits(now.yaml, taught.yaml)
+        const limited = withTaughtImageLimits(prepare(now.yaml), taught.yaml)
         const next = withDependents({ ...now, yaml: adopt(limited, taught) }, taught)
         const { yaml } = next
         return {

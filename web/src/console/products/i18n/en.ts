@@ -6,6 +6,17 @@ export const en = {
   newProduct: 'New product',
   none: 'There is no product yet. An engineer with access to all lines can create one.',
   unknown: (name: string) => `There is no active product “${name}”.`,
+  unfinished: {
+    conflict:
+      'Somebody else has changed or discarded this product, so your latest edits are not saved.',
+    takeTheirs: 'Take the other version',
+    keepMine: 'Keep my version',
+    notKept: (why: string) => `Your latest edits are not saved yet. ${why}`,
+    discardTitle: (name: string) => `Discard “${name}”`,
+    discardHint:
+      'This product is not created yet. Its checks, its images and their labels are removed for everybody.',
+    discard: 'Discard the product',
+  },
   sectionsLabel: 'Sections',
   active: 'Active',
   sections: {

@@ -5,6 +5,15 @@ export const zh: typeof en = {
   newProduct: '新建产品',
   none: '还没有产品。负责所有产线的工程师可以创建产品。',
   unknown: (name) => `没有名为“${name}”的已启用产品。`,
+  unfinished: {
+    conflict: '此产品已被他人更改或放弃，因此您最近的修改未保存。',
+    takeTheirs: '采用对方的版本',
+    keepMine: '保留我的版本',
+    notKept: (why) => `您最近的修改尚未保存。${why}`,
+    discardTitle: (name) => `放弃“${name}”`,
+    discardHint: '此产品尚未创建。其检查项、图像及标注将被删除，所有人都无法再使用。',
+    discard: '放弃此产品',
+  },
   sectionsLabel: '栏目',
   active: '已启用',
   sections: {

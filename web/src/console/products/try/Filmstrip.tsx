@@ -169,7 +169,7 @@ export function Filmstrip({ samples, recipe, labelling, children }: Props) {
   const byMistake =
     hasLabels || only === 'mistakes' ? [['mistakes', text.mistakes(mistaken.length)]] : []
   const options = [
-    ['', text.judged(judged.length, images.length)],
+    ['', text.judged(judged.length - countOf('UNDETERMINED'), images.length)],
     ...byMistake,
     ...counts,
     ...byLabel,

@@ -1,6 +1,6 @@
 // Folders whose names and annotations say which images are good or bad. The node reads them with the code of "assay teach".
 import { longCall } from '../../../api/routes.ts'
-import type { Box, LabelledFile, LabelFoldersRequest } from '../../../wire.gen.ts'
+import type { Box, LabelledFile, LabelFoldersRequest, PartLabels } from '../../../wire.gen.ts'
 import {
   isHidden,
   isImage,
@@ -21,6 +21,8 @@ export interface LabelledImage {
   /** The class of the defect. */
   class?: string
   boxes?: Box[]
+  /** The boxes of the image's parts, if the person has said that the annotations mark parts. */
+  partLabels?: PartLabels
   /** The image lies in a folder such as val or test, so it must not be taught. */
   isReserved?: boolean
 }
@@ -105,16 +107,30 @@ async function askNode(files: File[], body: LabelFoldersRequest) {
     const language = document.documentElement.lang.startsWith('zh') ? 'zh' : 'en'
     throw new Error(texts[language].tooManyAnnotations)
   }
-  const { images, reserved, notes } = await longCall('POST /v1/folder-labels', { body })
+  const found = await longCall('POST /v1/folder-labels', { body })
+  const { images, reserved, notes, partLabels } = found
   const byPath = new Map(files.map((file) => [pathOf(file), file]))
   const toImage = (it: LabelledFile): LabelledImage => ({
     file: byPath.get(it.path)!,
     label: it.defective ? 'bad' : 'good',
     class: it.class,
     boxes: it.boxes,
+    partLabels: partLabels[it.path],
     isReserved: reserved.includes(it),
   })
   return { images: [...images, ...reserved].map(toImage), notes }
+}
+
+/** Asks what the boxes in so many images mark. It gives no answer if the person cancels. */
+export type AskAboutBoxes = (images: number) => Promise<'parts' | 'defects' | undefined>
+
+/** Reads a folder that is given as good. Its boxes may mark parts or defects, which only a person can tell. */
+async function askAboutGood(files: File[], body: LabelFoldersRequest, ask: AskAboutBoxes) {
+  const asParts = await askNode(files, { ...body, boxesMarkParts: true })
+  const marked = asParts.images.filter((it) => it.partLabels?.boxes.length).length
+  const meaning = marked > 0 ? await ask(marked) : 'defects'
+  if (!meaning) return { images: [] }
+  return meaning === 'parts' ? asParts : askNode(files, body)
 }
 
 const isInFolder = (file: File) => pathOf(file).includes('/')
@@ -126,13 +142,16 @@ const isInFolder = (file: File) => pathOf(file).includes('/')
 export async function labelFiles(
   files: File[],
   label?: Label,
+  ask?: AskAboutBoxes,
 ): Promise<{ images: LabelledImage[]; skipped: Skipped; notes?: string[] }> {
   const { images, skipped } = selectImages(files)
   if (label && (files.some(isInFolder) || (files.length > 1 && files.some(isAnnotation)))) {
     const visible = files.filter((it) => !isHidden(it))
     const body = { files: await describe(visible), defective: label === 'bad' }
     const { hidden } = skipped
-    return { ...(await askNode(visible, body)), skipped: hidden ? { hidden } : {} }
+    const found =
+      label === 'good' && ask ? askAboutGood(visible, body, ask) : askNode(visible, body)
+    return { ...(await found), skipped: hidden ? { hidden } : {} }
   }
   const body = { files: images.map((it) => ({ path: pathOf(it) })), assumeNothing: true }
   const named = images.some(isInFolder) ? (await askNode(images, body)).images : []

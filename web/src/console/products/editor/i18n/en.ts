@@ -183,6 +183,8 @@ export const en = {
   overtaken: 'Another version was released after your edits began.',
   merge: 'Apply my edits to the active version',
   overwrite: 'Keep mine, and drop that version’s changes',
+  toLimit: (checks: string) =>
+    `A count without a limit passes every part. Give a limit to: ${checks}`,
   toTeach: (checks: string) => `Still to teach: ${checks}`,
   toTeachAgain: (checks: string) => `Boxes or position have changed. Teach again: ${checks}`,
   undo: 'Undo',

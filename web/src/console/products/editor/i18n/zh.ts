@@ -165,6 +165,7 @@ export const zh: typeof en = {
   overtaken: '您开始修改后，已有另一个版本发布。',
   merge: '将我的修改合并到当前版本',
   overwrite: '保留我的内容，放弃该版本的更改',
+  toLimit: (checks) => `没有限值的计数会让所有工件通过。请设置限值：${checks}`,
   toTeach: (checks) => `尚待示教：${checks}`,
   toTeachAgain: (checks) => `方框或定位已更改，请重新示教：${checks}`,
   undo: '撤销',

@@ -1,15 +1,17 @@
-import { Check, Trash2, Undo2, ZoomIn, ZoomOut } from 'lucide-react'
+import { Trash2, Undo2, ZoomIn, ZoomOut } from 'lucide-react'
 import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../../../app/context.ts'
 import { Dialog, findOpenDialog } from '../../../../../ui/Dialog.tsx'
 import { Fold } from '../../../../../ui/Fold.tsx'
 import { useRequest } from '../../../../../ui/hooks.ts'
+import type { Size } from '../../../../../viewer/geometry.ts'
 import { isDue } from '../../../../collection/additions.ts'
 import { ImageNotes } from '../../../../collection/ImageNotes.tsx'
 import { useReasonPrompt } from '../../../../collection/useReasonPrompt.tsx'
 import { beforeRelease } from '../../../../teach/api.ts'
 import { texts as teachTexts } from '../../../../teach/i18n/index.ts'
 import { ErrorText, Note } from '../../../../ui/layout.tsx'
+import { once } from '../../../../ui/once.ts'
 import { UploadSteps } from '../../../../ui/Steps.tsx'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { StripImage, TestImage } from '../../../try/api.ts'
@@ -23,8 +25,10 @@ import { otherNotes } from '../sort/ClassResult.tsx'
 import { BoxCanvas } from './BoxCanvas.tsx'
 import { classKeys, clickSize, firstClass, haveOneSize, isMarked, maxBoxes } from './boxes.ts'
 import { toLabelled, withinImage, type Labelled, type Use } from './boxes.ts'
+import { useClassNames } from './classNames.ts'
 import { DetectorResult } from './DetectorResult.tsx'
 import { texts } from './i18n/index.ts'
+import { ImageList } from './ImageList.tsx'
 import { PartClasses } from './PartClasses.tsx'
 import './style.css'
 import { useDetectorTeaching } from './useDetectorTeaching.ts'
@@ -32,25 +36,27 @@ import { useLabels, usePicture, useProposals } from './useLabels.ts'
 
 const maxZoom = 8
 
+const sizeText = ({ width, height }: Size) => `${width} × ${height}`
+
 /** The templates that this browser tab has already offered as a first image. */
 const offered = new WeakSet<File>()
 
 /** Gives every object of some images a box, and teaches the detector from the images that are confirmed. */
 export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) {
-  const { tool, use, onClose } = props
+  const { tool, use } = props
   const { t } = useApp()
   const text = useTexts(texts)
   const teachText = useTexts(teachTexts)
   const { name, edit, recipe, missing, template, collection } = useEditing()
   const words = use === 'defects' ? text.defects : text.parts
   const labels = useLabels(use)
-  const teaching = useDetectorTeaching(tool, labels)
+  const names = useClassNames(tool)
+  const teaching = useDetectorTeaching(tool, labels, names.renamed)
   const request = useRequest()
   const prompt = useReasonPrompt()
   const [chosen, setChosen] = useState<StripImage>()
   const [selected, setSelected] = useState(-1)
   const [zoom, setZoom] = useState(1)
-  const [addedClasses, setAddedClasses] = useState<string[]>([])
   const [chosenClass, setChosenClass] = useState('')
   const top = useRef<HTMLDivElement>(null)
 
@@ -69,15 +75,20 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
     void collection.add([{ file: first.file }])
   }, [collection.isLoaded])
 
-  const { picture, error: pictureError } = usePicture(image)
+  const { picture, expected, error: pictureError } = usePicture(image)
   const marked = image && labels.boxesOf(image)
   const isTaught = !missing.includes(modelOf(recipe, tool))
   const proposed = useProposals(tool, use, isTaught && !marked ? image : undefined)
-  const boxes = marked ?? proposed.proposals ?? []
+  const proposals = proposed.proposals?.map((it) => ({ ...it, class: names.nameOf(it.class) }))
+  const boxes = marked ?? proposals ?? []
   const known = images.flatMap((it) => (it === image ? [] : (labels.boxesOf(it) ?? [])))
   const all = [...known, ...boxes]
-  const named = [...new Set([...addedClasses, ...all.map((it) => it.class).sort()])]
+  const named = [...new Set([...names.order, ...all.map((it) => it.class).sort()])]
   const classes = named.length > 0 ? named : [firstClass(use)]
+  // The keys must stay with their classes, also if a class loses its last box, or if another one turns up.
+  useEffect(() => {
+    if (!request.busy && named.length > names.order.length) names.setOrder(named)
+  })
   const nextClass = classes.includes(chosenClass) ? chosenClass : classes[0]
 
   const change = (to: Labelled[]) => {
@@ -86,15 +97,10 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   }
   const giveClass = (to: string) => {
     setChosenClass(to)
-    setAddedClasses(classes) // The keys must stay with their classes, also if one loses its last box.
     if (boxes[selected]) change(boxes.with(selected, { ...boxes[selected], class: to }))
   }
   const remove = () => {
     if (boxes[selected]) change(boxes.toSpliced(selected, 1))
-    setSelected(-1)
-  }
-  const undo = () => {
-    labels.undo(image!)
     setSelected(-1)
   }
   const save = (work: (reason: string) => Promise<unknown>) =>
@@ -102,15 +108,24 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
       // A label protects no release before the first one, so the engineer need not explain a correction.
       prompt.attempt((reason) => work(edit.base > 0 ? reason : beforeRelease)),
     )
+  const undo = () => {
+    setSelected(-1)
+    if (labels.canUndo(image!)) labels.undo(image!)
+    else if (labels.canWithdraw(image!)) {
+      setChosen(image)
+      save((reason) => labels.withdraw(image!, reason))
+    }
+  }
   const confirm = () =>
     save(async (reason) => {
+      setChosen(image) // The image must stay in sight if somebody else turns out to have confirmed it.
       if (!(await labels.confirm(image!, boxes, reason))) throw new Error(text.judgedBad)
       const later = images.slice(images.indexOf(image!) + 1)
       show([...later, ...images].find((it) => it !== image && open.includes(it)) ?? image)
     })
   const rename = (from: string, to: string) =>
     save(async (reason) => {
-      setAddedClasses(classes.map((it) => (it === from ? to : it)))
+      names.rename(classes, from, to)
       if (from === nextClass) setChosenClass(to)
       for (const it of images) {
         const before = (it === image ? boxes : labels.boxesOf(it)) ?? []
@@ -123,15 +138,20 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   const addClass = () => {
     const added = freeName(firstClass(use), classes)
     giveClass(added)
-    setAddedClasses([...classes, added])
+    names.setOrder([...classes, added])
   }
   const add = async (added: TestImage[]) => {
     const first = (await collection.add(added)).at(0)
     if (!image || labels.isConfirmed(image)) show(first?.image)
   }
 
+  const onClose = () => {
+    labels.dropOvertaken()
+    props.onClose()
+  }
+
   const isBusy = teaching.request.busy || request.busy
-  const isReady = Boolean(picture) && !proposed.pending && !isBusy
+  const isReady = Boolean(picture) && !expected && !proposed.pending && !isBusy
   useEffect(() => {
     const dialog = top.current!.closest('dialog')!
     const onKey = (event: KeyboardEvent) => {
@@ -140,7 +160,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
       const given = use === 'defects' ? undefined : classes[classKeys.indexOf(event.key)]
       if (event.ctrlKey || event.metaKey) {
         if (event.key !== 'z') return
-        undo()
+        if (labels.canUndo(image!)) undo() // A held key must not also take a confirmation back.
       } else if (['Delete', 'Backspace'].includes(event.key)) remove()
       else if (given) giveClass(given)
       else return
@@ -152,22 +172,25 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
   })
 
   const { outcome, isCurrent } = teaching
+  const idOf = (it: StripImage) => collection.itemOf(it).id
   const heldOut = (outcome?.taught.detector?.heldOut ?? []).filter(
-    ({ item }) => image && item === teaching.idOf(image),
+    ({ item }) => image && item === idOf(image),
   )
   const offers = heldOut
     .flatMap(({ extra }) => extra.map(toLabelled))
+    .map((it) => ({ ...it, class: names.nameOf(it.class) }))
     .filter((it) => !isMarked(boxes, it))
     .map((it) => (use === 'defects' ? { ...it, class: nextClass } : it))
   const mistakes = heldOut.flatMap((it) => [...it.missed, ...it.wrongClass].map(toLabelled))
   const showMistakes = (items: string[]) => {
-    const own = images.filter((it) => items.includes(teaching.idOf(it)))
+    const own = images.filter((it) => items.includes(idOf(it)))
     show(own[(own.indexOf(image!) + 1) % own.length])
   }
   const isOpen = Boolean(image) && !labels.isConfirmed(image!)
   const isTooMany = boxes.length > maxBoxes(use)
   const canTeach = labels.confirmed.some((it) => labels.boxesOf(it)!.length > 0)
   const instruction = () => {
+    if (expected) return text.otherSize(sizeText(picture.size), sizeText(expected))
     if (proposed.pending) return text.proposing
     if (isTooMany) return text.tooMany(maxBoxes(use))
     if (!isOpen) return isTaught || !canTeach ? text.addMore : text.readyToTeach
@@ -190,7 +213,7 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
             <IconButton
               title={text.undo}
               Icon={Undo2}
-              disabled={!image || !labels.canUndo(image)}
+              disabled={!image || isBusy || !(labels.canUndo(image) || labels.canWithdraw(image))}
               onClick={undo}
             />
             <IconButton
@@ -217,13 +240,16 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
               {...{ ...picture, zoom, boxes, classes, selected, mistakes, offers }}
               next={{ class: nextClass, size: clickSize(all, nextClass, picture.size) }}
               onSelect={setSelected}
-              onChange={change}
+              onChange={expected || request.busy ? () => {} : change}
             />
           ) : (
             <div className="box-stage" />
           )}
         </div>
         <div className="label-side">
+          {image && !request.busy && labels.isOvertaken(image) && (
+            <Note tone="warning">{text.overtaken}</Note>
+          )}
           {outcome && <DetectorResult taught={outcome.taught} onOpen={showMistakes} />}
           {mistakes.length > 0 && <p>{text.mistakesHere(mistakes.length)}</p>}
           {offers.length > 0 && (
@@ -255,24 +281,9 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
           {use !== 'defects' && picture && haveOneSize(all, picture.size) && (
             <p className="muted">{text.oneSize}</p>
           )}
-          <ul className="label-images" aria-label={text.images}>
-            {images.map((it, i) => (
-              <li key={i}>
-                <button aria-current={it === image} onClick={() => show(it)}>
-                  <span className="grow">{nameOf(it)}</span>
-                  {labels.isConfirmed(it) ? (
-                    <span className="confirmed">
-                      <Check size={15} aria-hidden /> {text.boxes(labels.boxesOf(it)!.length)}
-                    </span>
-                  ) : (
-                    <span className="muted">{text.notConfirmed}</span>
-                  )}
-                </button>
-              </li>
-            ))}
-          </ul>
+          <ImageList labels={labels} current={image} onShow={show} />
           <ImageChooser name={text.imageInput} recipe={name} onChosen={add} />
-          <ImageNotes product={name} sends={collection.isStored ? isDue : undefined} />
+          <ImageNotes product={name} sends={isDue} />
           <Fold title={text.help}>
             {text.helpLines.map((line) => (
               <p key={line}>{line}</p>
@@ -293,8 +304,8 @@ export function LabelDialog(props: { tool: string; use: Use; onClose(): void }) 
           <div className="button-row end">
             <button
               className={isOpen && boxes.length > 0 ? 'button-primary' : 'button-secondary'}
-              disabled={!isOpen || !isReady || isTooMany}
-              onClick={confirm}
+              disabled={!isOpen || !isReady || isTooMany || !collection.takesLabels(image!)}
+              {...once(confirm)}
             >
               {boxes.length > 0 ? words.confirm(boxes.length) : words.confirmEmpty}
             </button>

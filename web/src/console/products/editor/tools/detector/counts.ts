@@ -1,6 +1,6 @@
 // The limits of a taught count, and the wider rule that teaching may offer. Pure functions.
 import { doubtfulScore } from '../../../../../viewer/detectedParts.ts'
-import { keysAt, parseRecipe, type Recipe } from '../../recipe.ts'
+import { keysAt, parseRecipe, textAt, toolPath, toolsOf, type Recipe } from '../../recipe.ts'
 import { removeValue, setValue, valueAt, type Path } from '../../yamlEdit.ts'
 
 export interface Range {
@@ -39,6 +39,16 @@ export function setTotal(yaml: string, tool: Path, change: Range): string {
   const total = countOf({ ...rangeAt(parseRecipe(yaml)!, path), ...change })
   return total === undefined ? removeValue(yaml, path) : setValue(yaml, path, total)
 }
+
+/** The taught counts that limit neither a class nor their total. */
+export const unlimitedCounts = (recipe: Recipe) =>
+  toolsOf(recipe).filter((tool) => {
+    const path = toolPath(tool)
+    const classes = keysAt(recipe, [...path, 'classes']).filter((name) => name !== '*')
+    const limits = [totalPath(path), ...classes.map((name) => [...path, 'classes', name, 'expect'])]
+    const isCount = textAt(recipe, [...path, 'detector']) === 'count' && classes.length > 0
+    return isCount && limits.every((it) => valueAt(recipe, it) === undefined)
+  })
 
 /** One limit of the offered rule. It has no class if it limits the total. */
 export interface Offer {

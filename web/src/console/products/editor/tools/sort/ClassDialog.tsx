@@ -1,6 +1,5 @@
 import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../../../../app/context.ts'
-import { withKeys } from '../../../../../state/sortChoices.ts'
 import { Dialog } from '../../../../../ui/Dialog.tsx'
 import { useRequest } from '../../../../../ui/hooks.ts'
 import { isDue } from '../../../../collection/additions.ts'
@@ -15,7 +14,7 @@ import { nameOf } from '../../../try/Filmstrip.tsx'
 import { dropTarget, ImageChooser } from '../../../try/ImageChooser.tsx'
 import { Reason } from '../../../try/TryResult.tsx'
 import { useEditing } from '../../context.ts'
-import { advisedExamples, maxClasses, mayPass, minExamples, placeOf } from './classes.ts'
+import { advisedExamples, maxClasses, mayPass, minExamples, placeOf, withKeys } from './classes.ts'
 import { ClassList } from './ClassList.tsx'
 import { ClassResult, otherNotes } from './ClassResult.tsx'
 import { CropGrid, keyOf } from './CropGrid.tsx'
@@ -114,7 +113,7 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
   const filter = filters.find(({ id }) => id === filterID) ?? filters[0]
   const shown = examples.all.filter(filter.shows)
   const at = shown.findIndex((it) => keyOf(it) === current)
-  const classes = withKeys(examples.classes, shown.at(Math.max(at, 0))?.region.demand)
+  const classes = withKeys(examples.classes)
   const give = (number: number) => {
     if (at < 0) return
     examples.give(shown[at].image, placeOf(shown[at].region), number)
@@ -187,7 +186,10 @@ export function ClassDialog({ tool, onClose }: { tool: string; onClose(): void }
         {examples.contradicted.length > 0 && (
           <Note tone="warning">{text.contradicted(examples.contradicted.join(', '))}</Note>
         )}
-        <ImageNotes product={name} sends={collection.isStored ? isDue : undefined} />
+        {!isBusy && examples.overtaken.length > 0 && (
+          <Note tone="warning">{text.overtaken(examples.overtaken.map(nameOf).join(', '))}</Note>
+        )}
+        <ImageNotes product={name} sends={isDue} />
         {isReady && (
           <div className="sort-columns">
             <ClassList {...{ tool, examples, classes }} onGive={at < 0 ? undefined : give} />

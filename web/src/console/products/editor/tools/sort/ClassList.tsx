@@ -1,19 +1,18 @@
 import { Trash2 } from 'lucide-react'
 import { useState, type FormEvent } from 'react'
-import type { Keyed } from '../../../../../state/sortChoices.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { IconButton } from '../../../try/IconButton.tsx'
 import { useEditing } from '../../context.ts'
 import { Input } from '../../controls.tsx'
 import { demandsOf, maxClasses, minExamples, removeClass, renameClass, setPass } from './classes.ts'
-import type { SortClass } from './classes.ts'
+import type { KeyedClass } from './classes.ts'
 import { texts } from './i18n/index.ts'
 import type { Examples } from './useExamples.ts'
 
 interface Props {
   tool: string
   examples: Examples
-  classes: Keyed<SortClass>[]
+  classes: KeyedClass[]
   /** Gives the selected example a class. It is absent while no example is selected. */
   onGive?(number: number): void
 }

@@ -1,11 +1,10 @@
 import { useLayoutEffect, useRef, useState, type KeyboardEvent } from 'react'
 import { useApp } from '../../../../../app/context.ts'
 import { regionLabel } from '../../../../../i18n/index.ts'
-import type { Keyed } from '../../../../../state/sortChoices.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import type { StripImage } from '../../../try/api.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
-import { mayPass, placeOf, type SortClass } from './classes.ts'
+import { mayPass, placeOf, type KeyedClass } from './classes.ts'
 import { Crop, useCutter } from './Crop.tsx'
 import { texts } from './i18n/index.ts'
 import type { Example } from './useExamples.ts'
@@ -27,8 +26,7 @@ interface Props {
   at: number
   namesRegions: boolean
   onMove(to: Example): void
-  /** The classes, with their keys for the current example. */
-  classes: Keyed<SortClass>[]
+  classes: KeyedClass[]
   /** Gives the current example a class. The number 0 takes its class away. */
   onGive(number: number): void
 }
@@ -56,9 +54,11 @@ export function CropGrid({ shown, at, namesRegions, classes, onMove, onGive }: P
     const given = key && classes.find((it) => it.key === key)
     const proposed = shown[at]?.proposed
     if (step) onMove(shown[at + step] ?? shown[at])
+    // A held key would give a class to examples that nobody has seen.
+    else if (event.repeat) return
     else if (given) onGive(given.number)
     else if (key === '0') onGive(0)
-    else if (event.key === 'Enter' && proposed && !event.repeat) onGive(proposed.number)
+    else if (event.key === 'Enter' && proposed) onGive(proposed.number)
     else return
     event.preventDefault()
     event.stopPropagation()

@@ -17,6 +17,17 @@ export interface SortClass {
   pass?: boolean
 }
 
+/** A class has no key if an earlier class has taken the one for its number. */
+export type KeyedClass = SortClass & { key?: string }
+
+const classKeys = '123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ'
+
+/** Gives each class the key for its number, so that no edit of the classes changes a key while a person labels. */
+export function withKeys(classes: SortClass[]): KeyedClass[] {
+  const keys = classes.map(({ number }) => classKeys[(number - 1) % classKeys.length])
+  return classes.map((it, i) => ({ ...it, key: keys.indexOf(keys[i]) === i ? keys[i] : undefined }))
+}
+
 /** A region, one cell of a repeated region, or one of the objects for which a region stands. */
 export interface SortedRegion {
   name: string

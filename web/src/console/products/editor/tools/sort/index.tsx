@@ -12,14 +12,20 @@ import { disc } from '../pictures.ts'
 import { ClassDialog } from './ClassDialog.tsx'
 import { classesOf } from './classes.ts'
 import { texts } from './i18n/index.ts'
-import { imagesInFolders } from './useExamples.ts'
+import { hasUnsavedClasses } from './useExamples.ts'
 
 function SortSettings({ tool, path, region, addCheck }: ToolFormProps) {
   const text = useTexts(texts)
   const editorText = useTexts(editorTexts)
-  const { name: product, recipe, readOnly, missing, outdated, changeText } = useEditing()
-  // Folders that were added before this check leave nothing to ask, so the dialog opens at once.
-  const [isOpen, setOpen] = useState(imagesInFolders(product).length > 0)
+  const { recipe, readOnly, missing, outdated, collection, changeText } = useEditing()
+  // Folders that were added before this check, and classes from before a reload, open the dialog at once.
+  const isWaiting = collection.images.some(hasUnsavedClasses)
+  const [isOpen, setOpen] = useState(isWaiting)
+  const [wasLoaded, setWasLoaded] = useState(collection.isLoaded)
+  if (collection.isLoaded && !wasLoaded) {
+    setWasLoaded(true)
+    if (isWaiting) setOpen(true)
+  }
   const model = modelOf(recipe, tool)
   const classes = classesOf(recipe, tool)
   const isMissing = missing.includes(model) || classes.length < 2

@@ -11,7 +11,6 @@ const idOf = ({ image, item }: Example) => item.id || image.stored?.item || []
 export function useClassTeaching(tool: string, examples: Examples) {
   const teaching = useToolTeaching(tool, {
     state: JSON.stringify([examples.changes, examples.classes.map((it) => it.number)]),
-    items: () => examples.all.filter((it) => it.isTaught).flatMap(idOf),
     adopt: (yaml, taught) => withMeasuredSizes(yaml, taught.yaml),
   })
   return {

@@ -2,14 +2,12 @@
 import { useEffect, useMemo, useState } from 'react'
 import { hasFullImage } from '../../../../../api/images.ts'
 import { call, longCall } from '../../../../../api/routes.ts'
-import type { ClassLabel, TestItem } from '../../../../../wire.gen.ts'
-import {
-  addImages,
-  additionsOf,
-  hasOtherFault,
-  setClasses,
-} from '../../../../collection/additions.ts'
-import { actions, isForTeaching, isReserved, labelOf } from '../../../../collection/images.ts'
+import type { TestItem } from '../../../../../wire.gen.ts'
+import { addImages, additionsOf, classFolders } from '../../../../collection/additions.ts'
+import { actions, hasOtherFault, isForTeaching } from '../../../../collection/images.ts'
+import { isReserved, labelOf } from '../../../../collection/images.ts'
+import { updateItems } from '../../../../collection/items.ts'
+import { unconfirmed } from '../../../../collection/unconfirmed.ts'
 import { toForm, type StripImage } from '../../../try/api.ts'
 import { nameOf } from '../../../try/Filmstrip.tsx'
 import { useAnswer } from '../../../try/useAnswer.ts'
@@ -40,13 +38,17 @@ export interface Example {
  */
 type Numbers = Record<string, number>
 
+interface Given {
+  numbers: Numbers
+  /** The classes that the image had when it got the first of these, as JSON. It is absent if the image was not stored. */
+  over?: string
+}
+
 /**
  * The classes that the node does not have yet. They wait for Teach or Done, because the engineer first says which
  * classes pass, and because correcting a slip of the finger should need no reason.
  */
-const unsent = new WeakMap<StripImage, Numbers>()
-/** What was sent about an image applies until its item has been read again. */
-const sent = new WeakMap<StripImage, { item: TestItem; numbers: Numbers }>()
+const unsent = unconfirmed<Given>('classes')
 /** The highest class number that this browser tab has given out for each product. */
 const givenOut = new Map<string, number>()
 
@@ -55,33 +57,29 @@ const recordedParts = 30
 /** The node takes at most so many items in one request. */
 const maxItems = 1000
 
-/** The images whose folder has been made their class. */
-const sortedByFolder = new WeakSet<StripImage>()
+/** Whether an image has a class, perhaps by its folder, that the node does not have yet. */
+export const hasUnsavedClasses = (image: StripImage) =>
+  Boolean(unsent.get(image) || classFolders.get(image))
 
-/** The added images whose folder is not their class yet. */
-export const imagesInFolders = (product: string) =>
-  additionsOf(product).all.filter(({ folder, image }) => folder && !sortedByFolder.has(image))
+const storedClasses = ({ id, classes }: TestItem) => (id ? JSON.stringify(classes) : undefined)
+
+/** Whether somebody else has changed an image's classes since this person gave it one. Theirs then apply. */
+const isOvertaken = (image: StripImage, item: TestItem) =>
+  ![undefined, storedClasses(item)].includes(unsent.get(image)?.over)
 
 /** The classes that an image has got, but that its item does not show yet. */
-function givenTo(image: StripImage, item: TestItem): Numbers {
-  const earlier = sent.get(image)
-  return { ...(earlier?.item === item && earlier.numbers), ...unsent.get(image) }
-}
+const givenTo = (image: StripImage, item: TestItem): Numbers =>
+  (!isOvertaken(image, item) && unsent.get(image)?.numbers) || {}
 
 const numberIn = (numbers: Numbers, region: SortedRegion): number | undefined =>
   numbers[placeOf(region)] ?? numbers[region.name]
-
-function markSent(image: StripImage, item: TestItem): void {
-  sent.set(image, { item, numbers: givenTo(image, item) })
-  unsent.delete(image)
-}
 
 /** The files that were added again with another class. The collection has them once, with the later class. */
 function contradictedFiles(product: string): string[] {
   const first = new Map<string, string>()
   return additionsOf(product).all.flatMap(({ image }) => {
-    if (!image.stored || !unsent.has(image)) return []
-    const classes = JSON.stringify(unsent.get(image))
+    if (!image.stored || !unsent.get(image)) return []
+    const classes = JSON.stringify(unsent.get(image)!.numbers)
     if (!first.has(image.stored.item)) first.set(image.stored.item, classes)
     return first.get(image.stored.item) === classes ? [] : nameOf(image)
   })
@@ -126,13 +124,6 @@ export function useExamples(tool: string) {
     const fails = own.some(({ region, label }) => label && !mayPass(region, label))
     return own.map((it) => ({ ...it, isTaught: isWanted && (fails || !hasOtherFault(item)) }))
   }
-  const labelsOf = (image: StripImage) =>
-    examplesOf(image).flatMap(({ region, label }): ClassLabel[] => {
-      if (!label) return []
-      const fails = !mayPass(region, label)
-      const place = { region: region.name, crop: region.crop!, object: Boolean(region.object) }
-      return [{ ...place, name: label.name, number: label.number, fails }]
-    })
   /** Whether the classes say all that the product can find in an image. */
   const isCovered = (image: StripImage) => {
     const { atBorder = 0, passes = true } = objects.of(image) ?? {}
@@ -144,7 +135,9 @@ export function useExamples(tool: string) {
     .toSorted((a, b) => Number(b.wasUnsure) - Number(a.wasUnsure))
 
   const give = (image: StripImage, place: string, number: number) => {
-    unsent.set(image, { ...unsent.get(image), [place]: number })
+    const item = collection.itemOf(image)
+    const numbers = { ...givenTo(image, item), [place]: number }
+    unsent.set(image, { numbers, over: storedClasses(item) })
     setChanges((n) => n + 1)
   }
   /** Returns all classes afterwards, or nothing if they would be too many. */
@@ -163,21 +156,21 @@ export function useExamples(tool: string) {
   )
   // Each added file gets the class of its folder.
   useEffect(() => {
-    const waiting = imagesInFolders(name)
+    const waiting = collection.images.filter(classFolders.get)
     if (!numbering.value || waiting.length === 0) return
-    const known = add(waiting.map(({ folder }) => folder!))
+    const known = add(waiting.map((it) => classFolders.get(it)!))
     setTooManyFolders(!known)
     // The objects of these images are not found yet, so their region gets the class.
     const places = [
       ...sortedRegions(recipe, collection.view).flatMap((it) => (it.tool === tool ? it.name : [])),
       ...objectRegions.map(({ path }) => textAt(recipe, [...path, 'name'])),
     ]
-    for (const { image, folder } of waiting) {
-      sortedByFolder.add(image)
-      const label = known?.find((it) => it.name === folder)
+    for (const image of waiting) {
+      const label = known?.find((it) => it.name === classFolders.get(image))
+      classFolders.set(image)
       if (label) for (const place of places) give(image, place, label.number)
     }
-  }, [collection.addedCount, numbering.value])
+  }, [collection.images, numbering.value])
   /** Shows the latest recorded parts. Such a part joins the collection only if it gets a class. */
   const addRecorded = async () => {
     const query = { recipe: name, full_size: true, page_size: recordedParts }
@@ -197,13 +190,11 @@ export function useExamples(tool: string) {
     return results.length
   }
 
-  const idOf = (image: StripImage) =>
-    collection.itemOf(image).id || ('result' in image && collection.isStored ? image.result : '')
   const changeOf = (image: StripImage) => {
     const own = examplesOf(image)
     const regions = own.map(({ region }) => region)
     const changed = own
-      .filter(({ region }) => numberIn(unsent.get(image)!, region) !== undefined)
+      .filter(({ region }) => numberIn(unsent.get(image)!.numbers, region) !== undefined)
       .map(({ region, item, label }) => ({
         region: region.name,
         // The node replaces an object's label only if it gets that label's own box.
@@ -221,68 +212,58 @@ export function useExamples(tool: string) {
   /** The node cannot know that all objects of an image have a passing class, so the page tells it. */
   const confirmGood = async (image: StripImage, reason: string) => {
     const item = collection.itemOf(image)
-    const isGood = isCovered(image) && !labelsOf(image).some(({ fails }) => fails)
+    const isGood =
+      isCovered(image) && examplesOf(image).every(({ region, label }) => mayPass(region, label!))
     if (!objects.of(image) || !isGood || hasOtherFault(item) || labelOf(item) === 'good') return []
-    const body = { ...actions.good.change, items: [idOf(image)], by, reason }
-    return (await longCall('POST /v1/testsets/{name}/items/update', { path: { name }, body }))
-      .leftOut
+    const body = { ...actions.good.change, by, reason }
+    return (await updateItems(name, [await collection.join(image)], body)).leftOut
   }
+  /** Saves images that have the same classes. Returns the names of the parts that the node has left out. */
+  const saveAlike = async (images: StripImage[], reason: string) => {
+    const items = []
+    for (const image of images) items.push(await collection.join(image))
+    const body = { ...changeOf(images[0]), yaml: edit.yaml, by, reason }
+    const done = await updateItems(name, items, body)
+    // The node confirms a part that did not pass only singly. On this sheet, each crop got its own key press.
+    for (const item of items.filter(({ id }) => id in done.notPassed)) {
+      await updateItems(name, [item], body)
+    }
+    const leftOut = done.leftOut.filter((it) => !Object.values(done.notPassed).includes(it))
+    return leftOut.length > 0 ? leftOut : confirmGood(images[0], reason)
+  }
+  const overtaken = collection.images.filter((it) => isOvertaken(it, collection.itemOf(it)))
   /** Saves the classes. Returns the names of the parts that the node has left out, because they were judged bad. */
   const save = async (reason: string) => {
+    for (const image of overtaken) unsent.set(image)
     const groups = new Map<string, StripImage[]>()
-    for (const image of collection.images.filter((it) => unsent.has(it))) {
-      if (!idOf(image)) {
-        setClasses(name, image, labelsOf(image), isCovered(image), edit.yaml)
-        markSent(image, collection.itemOf(image))
-        continue
-      }
-      if (!collection.itemOf(image).id) {
-        const body = { results: [idOf(image)], by }
-        await longCall('POST /v1/collections/{recipe}/collect', { path: { recipe: name }, body })
-      }
+    for (const image of collection.images.filter(unsent.get).filter(collection.takesLabels)) {
       const key = JSON.stringify(changeOf(image))
       groups.set(key, [...(groups.get(key) ?? []), image])
     }
     const leftOut: string[] = []
-    for (const group of groups.values()) {
-      while (group.length > 0) {
-        // A request with the classes of objects may name only one item.
-        const images = group.splice(0, objects.of(group[0]) ? 1 : maxItems)
-        const body = {
-          ...changeOf(images[0]),
-          items: images.map(idOf),
-          yaml: edit.yaml,
-          by,
-          reason,
+    const saved: StripImage[] = []
+    try {
+      for (const group of groups.values()) {
+        while (group.length > 0) {
+          // A request with the classes of objects may name only one item.
+          const images = group.splice(0, objects.of(group[0]) ? 1 : maxItems)
+          leftOut.push(...(await saveAlike(images, reason)))
+          saved.push(...images)
         }
-        const done = await longCall('POST /v1/testsets/{name}/items/update', {
-          path: { name },
-          body,
-        })
-        // The node confirms a part that did not pass only singly. On this sheet, each crop got its own key press.
-        const singly = Object.values(done.notPassed)
-        leftOut.push(...done.leftOut.filter((it) => !singly.includes(it)))
-        for (const id of Object.keys(done.notPassed)) {
-          await longCall('POST /v1/testsets/{name}/items/update', {
-            path: { name },
-            body: { ...body, items: [id] },
-          })
-        }
-        if (done.leftOut.length === singly.length) {
-          leftOut.push(...(await confirmGood(images[0], reason)))
-        }
-        for (const image of images) markSent(image, collection.itemOf(image))
       }
+    } finally {
+      await collection.reload()
+      for (const image of saved) unsent.set(image)
     }
     return leftOut
   }
   return {
     ...{ all, classes, changes, numbering, objects, give, add, addRecorded, hasTooManyFolders },
-    save: (reason: string) => save(reason).finally(collection.reload),
-    discard: () => collection.images.forEach((it) => unsent.delete(it)),
+    ...{ save, overtaken },
+    discard: () => collection.images.forEach((it) => unsent.set(it)),
     sortsObjects: objectRegions.length > 0,
     contradicted: contradictedFiles(name),
-    hasUnsent: collection.images.some((it) => unsent.has(it)),
+    hasUnsent: collection.images.some(unsent.get),
     countOf: ({ number }: SortClass) =>
       all.filter(({ label, isTaught }) => isTaught && label?.number === number).length,
   }

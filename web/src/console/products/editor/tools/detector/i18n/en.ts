@@ -89,6 +89,11 @@ export const en = {
   addClass: 'Add a class',
   oneSize: 'All boxes have one size, so the size of a part is not checked.',
   images: 'Images',
+  position: (n: number, all: number) => `Image ${n} of ${all}`,
+  otherSize: (size: string, expected: string) =>
+    `This image has ${size} px, but the product expects ${expected} px, so it cannot be marked. Remove it.`,
+  overtaken:
+    'Somebody else has confirmed other boxes for this image, and these are shown now. Undo brings yours back.',
   imageInput: 'Images to mark',
   boxes: (n: number) => `${n} marked`,
   notConfirmed: 'Not confirmed',

@@ -86,6 +86,10 @@ export const zh: typeof en = {
   addClass: '添加类别',
   oneSize: '所有方框大小相同，因此不检查工件的尺寸。',
   images: '图像',
+  position: (n, all) => `第 ${n} 张，共 ${all} 张`,
+  otherSize: (size, expected) =>
+    `此图像为 ${size} px，而产品要求 ${expected} px，因此无法标记。请将其移除。`,
+  overtaken: '他人已为此图像确认了不同的方框，现在显示的是这些方框。撤销可恢复您的方框。',
   imageInput: '待标注的图像',
   boxes: (n) => `已标出 ${n} 个`,
   notConfirmed: '未确认',

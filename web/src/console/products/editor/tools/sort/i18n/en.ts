@@ -37,6 +37,8 @@ export const en = {
   all: 'All',
   noClass: 'No class',
   keys: 'Click an example, and press the key of its class. Press 0 for no class.',
+  overtaken: (names: string) =>
+    `Somebody else has given classes to these images, and those are shown instead of yours: ${names}`,
   showMore: (n: number) => `Show more (${n})`,
   noCrop: 'No part found, or the image is unreadable',
   proposed: (name: string) => `Operator: ${name}`,

@@ -36,6 +36,7 @@ export const zh: typeof en = {
   all: '全部',
   noClass: '无类别',
   keys: '点击示例后按其类别的按键。按 0 清除类别。',
+  overtaken: (names) => `他人已为这些图像指定了类别，现在显示的是对方的类别：${names}`,
   showMore: (n) => `显示更多（${n}）`,
   noCrop: '未找到工件，或图像无法读取',
   proposed: (name) => `操作员：${name}`,
