@@ -103,7 +103,7 @@ def optimize(node: ChildNode, model: str, *folders: str | pathlib.Path) -> str:
 def evaluate(node: ChildNode, home: pathlib.Path, test: Test) -> tuple[float, str]:
     """Returns the figure in percent, and the graph that has judged the images."""
     run(BIN / "assay", "--addr", node.grpc, "eval", "--wait=10m", "--report", home / "report.json", *test.arguments)
-    newest = Client(node).call("results?page_size=1")["results"][0]
+    newest = Client(node).call("results?page_size=1&simulated=SIMULATED_ONLY")["results"][0]
     figure = 100 * test.read(json.loads((home / "report.json").read_text()))
     return figure, newest["judgements"][0].get("variant", "")
 
