@@ -70,6 +70,12 @@ choice_belt() { # One record for each part on real and rendered belts; needs ffm
   evaluate eval_belt.py "${arguments[@]}"
 }
 
+choice_optimize() { # What `assay models optimize` gains and loses with three trained models (ARGS="--models steel")
+  make -s build
+  scripts/openvino.sh
+  evaluate eval_optimize.py "${arguments[@]}"
+}
+
 choice_codes() { # Real and generated codes, read through a node
   make -s codes
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
