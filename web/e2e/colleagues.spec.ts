@@ -173,8 +173,12 @@ test('an open job dialog does not undo the changeover of the MES', async ({ node
     `MES has meanwhile set the product ${recipe} and the lot L-2`,
   )
   await expect(review.dialog.getByLabel('Lot')).toHaveValue('L-2')
-  expect(await order()).toMatchObject({ lot: 'L-2', expected: 0 })
+  // The second click of a double click on Save must not answer the conflict.
+  await review.button('Save').hover()
+  await review.page.mouse.down({ clickCount: 2 })
+  await review.page.mouse.up({ clickCount: 2 })
   await auditConsole(review, 'colleagues-job', { quick: true })
+  expect(await order()).toMatchObject({ lot: 'L-2', expected: 0 })
 
   await review.button('Save').click()
   await expect(review.dialog).toBeHidden()
@@ -187,9 +191,10 @@ test('an open job dialog does not undo the changeover of the MES', async ({ node
 })
 
 test('a new alarm rule says that it replaces another', async ({ node, page, review }) => {
-  const rules = async () => (await node.get<GetAlarmRulesResponse>('v1/alarms/rules')).rules
+  const settings = () => node.get<GetAlarmRulesResponse>('v1/alarms/rules')
+  const { revision: base } = await settings()
   const rule = { kind: 'camera_away', line: 'lab', disabled: true }
-  await node.post('v1/alarms/rules', { rules: [rule], by: 'Wang', reason: 'cameras come and go' })
+  await node.post('v1/alarms/rules', { rules: [rule], base, by: 'Wang', reason: 'a test bench' })
   await review.open(node, { hash: 'system/alarms' })
   await review.button('Add an exception').click()
   await review.dialog.getByRole('combobox').selectOption(rule.kind)
@@ -199,5 +204,5 @@ test('a new alarm rule says that it replaces another', async ({ node, page, revi
   await review.dialog.getByLabel('Reason').fill('the cameras stay now')
   await review.button('Replace it').click()
   await expect(page.getByRole('row', { name: /Camera away lab On/ })).toBeVisible()
-  expect(await rules()).toMatchObject([{ ...rule, disabled: false }])
+  expect((await settings()).rules).toMatchObject([{ ...rule, disabled: false }])
 })

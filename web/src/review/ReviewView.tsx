@@ -44,7 +44,7 @@ function isFoundBy({ result }: ReviewItem, character: string): boolean {
 
 /** A list of results, one at a time or as a grid. Keys decide only while it is mounted. */
 export function ReviewView() {
-  const { store, snapshot, canDecide } = useApp()
+  const { store, snapshot, canDecide, operator } = useApp()
   const { scope, defectIndex } = snapshot
   const item = scope.grid ? undefined : snapshot.current
   const defect = item?.defects.at(defectIndex)
@@ -62,6 +62,7 @@ export function ReviewView() {
   useAttendance(canDecide && !scope.grid)
   usePrefetch()
   useEffect(() => setIsDrawing(false), [item?.id])
+  useEffect(() => setSimilar(undefined), [operator]) // the next user may have other lines
 
   const hasHeatmap = !!item?.result.judgements.some((j) => j.heatmap)
   const toggleLayer = (name: 'boxes' | 'heatmap' | 'difference') =>

@@ -1,4 +1,4 @@
-import { useState, type FormEvent, type ReactNode } from 'react'
+import { useState, type FormEvent, type MouseEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest, type Work } from '../../ui/hooks.ts'
@@ -25,6 +25,13 @@ interface Props {
   /** The dialog closes when this succeeds, and shows its error otherwise. */
   onSubmit(reason: string, work: Work): Promise<unknown>
   onClose(): void
+}
+
+/** The first click of a double click may have brought a conflict, which nobody has read yet. */
+function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail < 2) return
+  event.preventDefault()
+  event.stopPropagation()
 }
 
 /** A dialog that makes one change. */
@@ -59,7 +66,7 @@ export function FormDialog(props: Props) {
         )}
         {busy && uploaded !== undefined && <UploadSteps uploaded={uploaded} />}
         <ErrorText error={error} />
-        <div className="button-row end">
+        <div className="button-row end" onClickCapture={ignoreSecondClick}>
           <button type="button" className="button-secondary" onClick={close}>
             {t.cancel}
           </button>
