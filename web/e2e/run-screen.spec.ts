@@ -30,6 +30,7 @@ async function drawLamp(page: Page, kind: keyof typeof greys): Promise<Buffer<Ar
   const draw = ([grey, n]: number[]) => {
     const image = Object.assign(document.createElement('canvas'), { width: 64, height: 64 })
     const pen = image.getContext('2d')!
+    pen.fillRect(0, 0, 64, 64) // The node refuses an image with transparent parts.
     pen.fillStyle = `rgb(${grey + n} ${grey + n} ${grey + n})`
     pen.fillRect(8, 8, 48, 48)
     return image.toDataURL().split(',')[1]
@@ -62,7 +63,7 @@ test.use({
   viewport: { width: 1366, height: 800 },
   timezoneId: 'Europe/Berlin',
   nodeSetup: {
-    settings: unbrokenShift,
+    settings: { 'alarms.rules': '[{kind: consecutive_defects}]', ...unbrokenShift },
     prepare: (node) => renderBoards(node, 4).then(() => addLamp(node)),
   },
 })
@@ -178,9 +179,10 @@ withCluster(
   async ({ cluster: [pc1, pc2], page, review, newReviewPage }) => {
     const atPc2 = await newReviewPage('')
     const trigger = startCamera(pc1, page, `--node=${pc2.grpcAddress},${pc1.grpcAddress}`)
-    await trigger('SN-1', 'good')
     await review.open(pc1, { hash: 'run/demo/sorter' })
     await atPc2.open(pc2, { hash: 'run/demo/sorter' })
+    await expect(screenOf(page)).toContainText('No part has been inspected yet.')
+    await trigger('SN-1', 'good')
     for (const it of [page, atPc2.page]) await expect(answerOf(it)).toHaveText('Pass')
 
     await pc2.stop('SIGKILL')

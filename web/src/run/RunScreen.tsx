@@ -252,7 +252,7 @@ function Reject({ result, reason }: { result: Result; reason: string }) {
         <span className="run-serial" translate="no">
           {result.frame?.serial}
         </span>
-        <span>{formatTime(result.received!, language)}</span>
+        <time>{formatTime(result.received!, language)}</time>
       </a>
     </li>
   )
