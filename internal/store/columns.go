@@ -2,11 +2,12 @@ package store
 
 import (
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/segmentio/encoding/json"
 )
 
 // Column pairs a column name with a value to write or a destination to scan into.
@@ -65,6 +66,7 @@ func (c TextColumn) Scan(v any) error {
 }
 
 // JSONColumn decodes a JSON column into the value that Into points to. A NULL column leaves that value unchanged.
+// Decoding takes most of the time of a long read, so it uses a decoder that is several times as fast as the standard one.
 type JSONColumn struct{ Into any }
 
 // Scan implements sql.Scanner.

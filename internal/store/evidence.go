@@ -11,18 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// heatmapDetail selects whether a judgement is read with its heatmap image.
-type heatmapDetail bool
-
-// These constants say whether to load heatmap images. Lists of results omit them, because a thousand would take about
-// 100 MB.
-const (
-	withoutHeatmapPNG heatmapDetail = false // withoutHeatmapPNG loads only a heatmap's position and score range.
-	withHeatmapPNG    heatmapDetail = true
-)
-
 // loadEvidence fills in each result's Judgements, Announced and Dispositions, in the order in which they were recorded.
-func loadEvidence(ctx context.Context, q Querier, rs []*resultRow, detail heatmapDetail) error {
+func loadEvidence(ctx context.Context, q Querier, rs []*resultRow, detail projection) error {
 	if len(rs) == 0 {
 		return nil
 	}
@@ -58,6 +48,9 @@ func loadEvidence(ctx context.Context, q Querier, rs []*resultRow, detail heatma
 		return fmt.Errorf("read the evidence of results: %w", err)
 	}
 
+	if detail.judgement != nil { // The state depends on columns that were not read.
+		return nil
+	}
 	for _, r := range rs {
 		r.counted = r.State()
 	}
@@ -90,14 +83,14 @@ func (j *storedJudgement) judgement() inspection.Judgement {
 
 // judgementsQuery returns a query for the judgements of several results. The argument results contains their row
 // numbers, encoded by JSONList.
-func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[storedJudgement] {
+func judgementsQuery(d Dialect, results string, detail projection) Query[storedJudgement] {
 	png := "NULL"
-	if detail == withHeatmapPNG {
+	if detail.heatmapPNG {
 		png = "j.heatmap_png"
 	}
 	from := d.IntegerTable("$1", "l") + d.LookupJoin("judgements", "j", "j.n "+JudgementsOf("l.value"))
 
-	return SelectRows(func(j *storedJudgement) []Column {
+	list, scan := selectNamed(func(j *storedJudgement) []Column {
 		return []Column{
 			{"j.result", &j.result},
 			{"j.role", TextColumn{&j.Kind}},
@@ -126,7 +119,8 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 			{"j.heatmap", JSONColumn{&j.Heatmap}},
 			{png, &j.png},
 		}
-	}, from+" ORDER BY j.n", results)
+	}, detail.judgement)
+	return NewQuery(scan, "SELECT "+list+" FROM "+from+" ORDER BY j.n", results)
 }
 
 // storedAnnouncement is the scan target for a row of the table "announced", which lists the verdicts sent to the

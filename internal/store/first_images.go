@@ -35,8 +35,8 @@ type PartView struct{ line, station, recipe, part, view string }
 // PartImage says which part a result shows.
 type PartImage struct {
 	PartView
+	resultVersion
 
-	id          inspection.ResultID
 	received, n int64
 	// run is the row number, in the parts table, of the run that this image belongs to. It is 0 if there is no such
 	// run.
@@ -51,24 +51,28 @@ func (im PartImage) Compare(o PartImage) int {
 	return cmp.Or(cmp.Compare(im.received, o.received), cmp.Compare(im.n, o.n))
 }
 
-func selectPartImages(d Dialect, ids []inspection.ResultID) Query[PartImage] {
+// columns maps the columns of the results table, with the alias r, to the fields of im.
+func (im *PartImage) columns() []Column {
 	const firstReceived = `coalesce((SELECT CASE WHEN p.run = 1 OR p.serial = '' OR p.carrier = 1 THEN p.first
-		ELSE 0 END FROM parts p WHERE p.n = r.part), r.received)`
-	part := PartOf("r")
-	return SelectRows(func(im *PartImage) []Column {
-		return []Column{
-			{"r.id", &im.id},
-			{"r.line", &im.line},
-			{"r.station", &im.station},
-			{"r.recipe", &im.recipe},
-			{"r.view", &im.view},
-			{"r.received", &im.received},
-			{"r.n", &im.n},
-			{"r.part", &im.run},
-			{part, &im.part},
-			{firstReceived, &im.firstReceived},
-		}
-	}, d.StringTable("$1", "l")+d.LookupJoin("results", "r", "r.id = l.value"), JSONList(ids))
+		ELSE 0 END FROM parts p WHERE p.n = r.part), r.received) AS first_received`
+	return []Column{
+		{"r.id", &im.id},
+		{"r.revision", &im.revision},
+		{"r.line", &im.line},
+		{"r.station", &im.station},
+		{"r.recipe", &im.recipe},
+		{"r.view", &im.view},
+		{"r.received", &im.received},
+		{"r.n", &im.n},
+		{"r.part", &im.run},
+		{PartOf("r") + " AS physical_part", &im.part},
+		{firstReceived, &im.firstReceived},
+	}
+}
+
+func selectPartImages(d Dialect, ids []inspection.ResultID) Query[PartImage] {
+	from := d.StringTable("$1", "l") + d.LookupJoin("results", "r", "r.id = l.value")
+	return SelectRows((*PartImage).columns, from, JSONList(ids))
 }
 
 // PartImages looks up which physical part each result shows. The returned map has no entry for an unknown ID.
@@ -100,32 +104,57 @@ func (s *Store) FirstMeasurements(ctx context.Context, page []inspection.Result)
 		return nil, err
 	}
 	var first []inspection.Result
-	counted := map[PartView]countedValues{}
-	// startsOnPage marks a run if it is the part's first, and its first image is in this page of results. For these
-	// runs, which are the majority, the query in countEarlier can be skipped.
-	startsOnPage := map[int64]bool{}
+	parts := newPartCounter(s, len(page))
 	for _, r := range slices.Backward(page) {
 		im, recorded := images[r.ID]
-		startsOnPage[im.run] = startsOnPage[im.run] || im.received == im.firstReceived
-		j, accepted := r.AcceptedJudgement()
-		if !recorded || !accepted || len(j.Regions) == 0 {
+		if !recorded {
 			continue
 		}
-		if counted[im.PartView] == nil {
-			counted[im.PartView] = countedValues{}
-			if !startsOnPage[im.run] {
-				if err := s.countEarlier(ctx, im, counted[im.PartView]); err != nil {
-					return nil, fmt.Errorf("store: read the earlier images of result %s: %w", r.ID, err)
-				}
-			}
+		j, _ := r.AcceptedJudgement()
+		counted, err := parts.next(ctx, im, len(j.Regions) > 0)
+		if err != nil {
+			return nil, err
 		}
-		if j.Regions = counted[im.PartView].add(j.Regions); len(j.Regions) > 0 {
+		if j.Regions = counted.add(j.Regions); len(j.Regions) > 0 {
 			r.Judgements = []inspection.Judgement{j}
 			first = append(first, r)
 		}
 	}
 	slices.Reverse(first)
 	return first, nil
+}
+
+// partCounter knows what has been measured on each part, while its caller walks through a page of images, oldest first.
+type partCounter struct {
+	store   *Store
+	counted map[PartView]countedValues
+	// startsOnPage marks a run if it is the part's first, and its first image is in this page. For these runs, which are
+	// the majority, the query in countEarlier can be skipped.
+	startsOnPage map[int64]bool
+}
+
+func newPartCounter(s *Store, images int) partCounter {
+	return partCounter{s, make(map[PartView]countedValues, images), make(map[int64]bool, images)}
+}
+
+// next returns what was measured on the part before the image, to which the caller adds the image's own values. It
+// may be nil if the image has none.
+func (p partCounter) next(ctx context.Context, im PartImage, hasValues bool) (countedValues, error) {
+	if im.received == im.firstReceived {
+		p.startsOnPage[im.run] = true
+	}
+	counted := p.counted[im.PartView]
+	if counted != nil || !hasValues {
+		return counted, nil
+	}
+	counted = countedValues{}
+	p.counted[im.PartView] = counted
+	if !p.startsOnPage[im.run] {
+		if err := p.store.countEarlier(ctx, im, counted); err != nil {
+			return nil, fmt.Errorf("store: read the earlier images of result %s: %w", im.id, err)
+		}
+	}
+	return counted, nil
 }
 
 // countedValues is the set of characteristics that have already been measured on a part.

@@ -52,7 +52,7 @@ func testPartsCountOnce(t *testing.T, cfg store.Config) {
 		}
 		g := inspection.RegionResult{Name: "rim", Verdict: inspection.Pass}
 		for _, name := range image.values {
-			g.Values = append(g.Values, inspection.Value{Name: string(name)})
+			g.Values = append(g.Values, inspection.Value{Name: string(name), Text: fmt.Sprint(i + 1)})
 		}
 		e.Judgement.Regions = []inspection.RegionResult{g}
 		if image.refused && image.counts != "" {
@@ -80,6 +80,27 @@ func testPartsCountOnce(t *testing.T, cfg store.Config) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("in pages of %d: got %v, want %v", size, got, want)
+		}
+		// From the second size on, the values come from the cache.
+		if got := listMeasurements(t, s, size); !slices.Equal(got, want) {
+			t.Errorf("listed in pages of %d: got %v, want %v", size, got, want)
+		}
+	}
+}
+
+// listMeasurements returns the text and the name of each value.
+func listMeasurements(t *testing.T, s *store.Store, size int) (got []string) {
+	t.Helper()
+	for q := (inspection.Query{Limit: size}); ; {
+		frames, next, err := s.ListMeasurements(t.Context(), q)
+		noError(t, err)
+		for _, frame := range frames {
+			for _, m := range frame.Measurements {
+				got = append(got, m.Text+m.Name)
+			}
+		}
+		if q.Cursor = next; next == "" {
+			return got
 		}
 	}
 }

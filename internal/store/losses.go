@@ -94,13 +94,13 @@ func (s *Store) ListLostParts(
 		return inspection.Page{}, err
 	}
 	keep := sel.selectLoss(reason, named)
-	runs, err := s.listRuns(ctx, q, sel, keep)
+	runs, err := s.listRuns(ctx, q, sel, withoutHeatmapPNG, keep)
 	if err != nil {
 		return inspection.Page{}, err
 	}
 	page := inspection.Page{Next: runs.Next}
 	for rest := runs.Runs; len(rest) > 0; {
-		batch, err := s.readFrameBatch(ctx, rest)
+		batch, err := s.readFrameBatch(ctx, rest, withoutHeatmapPNG)
 		if err != nil {
 			return inspection.Page{}, fmt.Errorf("store: read the frames of lost parts: %w", err)
 		}

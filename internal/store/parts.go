@@ -105,14 +105,17 @@ func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, 
 	if err != nil {
 		return trace.RunPage{}, err
 	}
-	return s.listRuns(ctx, q, sel, func(*runRow) bool { return true })
+	return s.listRuns(ctx, q, sel, withoutHeatmapPNG, everyRun)
 }
+
+func everyRun(*runRow) bool { return true }
 
 // listRuns reads the page of sel that q asks for, and returns those of its runs that `keep` accepts.
 func (s *Store) listRuns(
 	ctx context.Context,
 	q trace.RunQuery,
 	sel *filterSQL,
+	detail projection,
 	keep func(*runRow) bool,
 ) (page trace.RunPage, err error) {
 	limit, err := PageSize(q.Limit)
@@ -127,12 +130,14 @@ func (s *Store) listRuns(
 		}
 		after = positionOf(at)
 	}
+	columns, scan := detail.runs()
+	sel.columns = columns
 	var runs []*runRow
 	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
 		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 			return err
 		}
-		found := Query[*runRow]{sel.pageStatement(after, false, limit+1), scanRun}.Cancellable(sel.dialect)
+		found := Query[*runRow]{sel.pageStatement(after, false, limit+1), scan}.Cancellable(sel.dialect)
 		if runs, err = found.All(ctx, qr); err != nil {
 			return err
 		}
@@ -141,6 +146,7 @@ func (s *Store) listRuns(
 	if err != nil {
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}
+	page.Runs = slices.Grow(page.Runs, len(runs))
 	for _, run := range runs[:min(len(runs), limit)] {
 		if keep(run) {
 			page.Runs = append(page.Runs, run.toRun())

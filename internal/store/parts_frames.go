@@ -21,13 +21,36 @@ func (s *Store) EachRun(
 	q trace.RunQuery,
 	visit func(trace.Run, []inspection.Result) bool,
 ) error {
+	return s.eachRun(ctx, q, withoutHeatmapPNG, visit)
+}
+
+// EachRunVerdict is like EachRun, but much quicker. It reads only what identifies a run, its verdict, and the verdicts,
+// defects and dispositions of its frames.
+func (s *Store) EachRunVerdict(
+	ctx context.Context,
+	q trace.RunQuery,
+	visit func(trace.Run, []inspection.Result) bool,
+) error {
+	return s.eachRun(ctx, q, verdictsOnly, visit)
+}
+
+func (s *Store) eachRun(
+	ctx context.Context,
+	q trace.RunQuery,
+	detail projection,
+	visit func(trace.Run, []inspection.Result) bool,
+) error {
+	sel, err := newRunFilter(s.dialect(), q)
+	if err != nil {
+		return err
+	}
 	for q.Limit = framesBatch; ; {
-		page, err := s.ListRuns(ctx, q)
+		page, err := s.listRuns(ctx, q, sel, detail, everyRun)
 		if err != nil {
 			return err
 		}
 		for rest := page.Runs; len(rest) > 0; {
-			frames, err := s.readFrameBatch(ctx, rest)
+			frames, err := s.readFrameBatch(ctx, rest, detail)
 			if err != nil {
 				return fmt.Errorf("store: read the frames of parts: %w", err)
 			}
@@ -46,9 +69,13 @@ func (s *Store) EachRun(
 
 // readFrameBatch loads about framesBatch frames, starting with those of parts[0]. In the result, frames[i] belongs to
 // parts[i]. The result may be shorter than parts, but covers at least one part.
-func (s *Store) readFrameBatch(ctx context.Context, runs []trace.Run) (frames [][]inspection.Result, _ error) {
-	var ids []any
-	owner := map[inspection.ResultID]int{}
+func (s *Store) readFrameBatch(
+	ctx context.Context,
+	runs []trace.Run,
+	detail projection,
+) (frames [][]inspection.Result, _ error) {
+	var ids []inspection.ResultID
+	owner := make(map[inspection.ResultID]int, framesBatch)
 	for i := 0; i < len(runs) && len(ids) < framesBatch; i++ {
 		for _, view := range runs[i].Views {
 			for _, id := range view.Results {
@@ -58,28 +85,47 @@ func (s *Store) readFrameBatch(ctx context.Context, runs []trace.Run) (frames []
 		}
 		frames = append(frames, nil)
 	}
+	rows, err := s.resultsByID(ctx, ids, detail)
+	for _, r := range rows {
+		frames[owner[r.ID]] = append(frames[owner[r.ID]], r.Result)
+	}
+	return frames, err
+}
+
+// GetAll returns the results with the given IDs, without the images of their heatmaps. An unknown ID has no entry, and
+// neither has a lost frame without a row of its own.
+func (s *Store) GetAll(
+	ctx context.Context,
+	ids []inspection.ResultID,
+) (map[inspection.ResultID]*inspection.Result, error) {
+	rows, err := s.resultsByID(ctx, ids, withoutHeatmapPNG)
+	if err != nil {
+		return nil, fmt.Errorf("store: read results: %w", err)
+	}
+	found := make(map[inspection.ResultID]*inspection.Result, len(rows))
+	for _, r := range rows {
+		found[r.ID] = &r.Result
+	}
+	return found, nil
+}
+
+func (s *Store) resultsByID(
+	ctx context.Context,
+	ids []inspection.ResultID,
+	detail projection,
+) (all []*resultRow, _ error) {
+	from := s.dialect().StringTable("$1", "l") + s.dialect().LookupJoin("results", "r", "r.id = l.value")
 	for batch := range slices.Chunk(ids, framesBatch) {
-		var sel filterSQL
-		// Always use the same number of placeholders, repeating IDs if necessary, so that only one statement has to be
-		// prepared.
-		places := make([]string, framesBatch)
-		for i := range places {
-			places[i] = sel.addArg(batch[i%len(batch)])
-		}
-		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
-		var rows []*resultRow
-		err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
-			rows, err = readWithEvidence(ctx, q, results.Cancellable(q.Dialect()))
+		err := s.DB().Search(ctx, func(ctx context.Context, q Querier) error {
+			rows, err := detail.readResults(ctx, q, from, JSONList(batch))
+			all = append(all, rows...)
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range rows {
-			frames[owner[r.ID]] = append(frames[owner[r.ID]], r.Result)
-		}
 	}
-	return frames, nil
+	return all, nil
 }
 
 // WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a disposition.

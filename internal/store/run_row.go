@@ -47,12 +47,15 @@ type storedRun struct {
 	history sql.NullString
 }
 
+// runIDColumn selects a run's ID, which is that of its first frame.
+const runIDColumn = "(SELECT id FROM results WHERE n = p.n) AS id"
+
 // columns pairs each column of the parts table with the field that receives its value. The query must give the table
 // the alias p.
 func (p *storedRun) columns() []Column {
 	return []Column{
 		{"p.n", &p.n},
-		{"(SELECT id FROM results WHERE n = p.n) AS id", &p.ID},
+		{runIDColumn, &p.ID},
 		{"p.line", &p.Line},
 		{"p.station", &p.Station},
 		{"p.serial", &p.Serial},
@@ -106,13 +109,18 @@ func scanRun(rows *sql.Rows) (*runRow, error) {
 		}
 	}
 	run.storedHistory = stored.history.String
-	run.Number = run.n
-	for _, v := range stored.views {
-		run.Views = append(run.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
-	}
+	stored.unpackViews()
 	run.stored = run.count()
 	run.hadLeftQueue = run.leftQueue()
 	return run, nil
+}
+
+// unpackViews fills in the fields of the Run that are stored in another form.
+func (p *storedRun) unpackViews() {
+	p.Number = p.n
+	for _, v := range p.views {
+		p.Views = append(p.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
+	}
 }
 
 // viewCounts is the JSON form of the frame counts for one view of a part.

@@ -38,8 +38,9 @@ type Store struct {
 	leases  *sql.DB
 	syncing sync.Mutex // syncing serialises the calls to syncClock.
 
-	seqs    *seqCache
-	answers answerTimes
+	seqs     *seqCache
+	answers  answerTimes
+	measured measurementCache
 
 	// The following fields are used only with a shared PostgreSQL database.
 	names       []string // all names that the node has used with this data directory

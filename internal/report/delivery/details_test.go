@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -219,21 +220,22 @@ func TestCSVHasTheDetails(t *testing.T) {
 	}
 }
 
-// faultyStore injects errors into Get. The first call fails, and frames with the serial "GONE" are never found.
+// faultyStore injects errors into GetAll. The first call fails, and frames with the serial "GONE" are never found.
 type faultyStore struct {
 	delivery.SQLStore
 	hasFailed atomic.Bool
 }
 
-func (s *faultyStore) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+func (s *faultyStore) GetAll(
+	ctx context.Context,
+	ids []inspection.ResultID,
+) (map[inspection.ResultID]*inspection.Result, error) {
 	if !s.hasFailed.Swap(true) {
-		return inspection.Result{}, errors.New("the database is away")
+		return nil, errors.New("the database is away")
 	}
-	r, err := s.Store.Get(ctx, id)
-	if r.Frame.Serial == "GONE" {
-		return inspection.Result{}, inspection.ErrNotFound
-	}
-	return r, err
+	found, err := s.Store.GetAll(ctx, ids)
+	maps.DeleteFunc(found, func(_ inspection.ResultID, r *inspection.Result) bool { return r.Frame.Serial == "GONE" })
+	return found, err
 }
 
 // testMessagesHaveDetails checks the message bodies that a destination receives. The errors injected by faultyStore
@@ -285,16 +287,19 @@ func TestIntegrationMQTTHasTheDetails(t *testing.T) {
 	testMessagesHaveDetails(t, d, bodies)
 }
 
-// countingStore counts the frames that are loaded with Get (read), and the frames that are checked with
+// countingStore counts the frames that are loaded with GetAll (read), and the frames that are checked with
 // WithToolsOrDispositions (asked).
 type countingStore struct {
 	delivery.SQLStore
 	read, asked int
 }
 
-func (s *countingStore) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
-	s.read++
-	return s.Store.Get(ctx, id)
+func (s *countingStore) GetAll(
+	ctx context.Context,
+	ids []inspection.ResultID,
+) (map[inspection.ResultID]*inspection.Result, error) {
+	s.read += len(ids)
+	return s.Store.GetAll(ctx, ids)
 }
 
 func (s *countingStore) WithToolsOrDispositions(

@@ -41,9 +41,12 @@ type countingReads struct {
 	progress *atomic.Int64
 }
 
-func (c countingReads) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+func (c countingReads) GetAll(
+	ctx context.Context,
+	ids []inspection.ResultID,
+) (map[inspection.ResultID]*inspection.Result, error) {
 	c.progress.Add(1)
-	return c.Store.Get(ctx, id)
+	return c.Store.GetAll(ctx, ids)
 }
 
 type fileSink struct {

@@ -23,6 +23,7 @@ import (
 // Store provides the events to deliver, and saves how far each delivery has got. SQLStore implements it.
 type Store interface {
 	partdetails.Store
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	Events(
 		ctx context.Context,
 		cursor uint64,

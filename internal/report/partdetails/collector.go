@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
+	pb "google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/assay-vision/assay/inspection"
@@ -73,14 +74,25 @@ func (l *list[M]) add(e entry[M]) {
 
 // within returns the first messages that fit into limit bytes of JSON.
 func (l *list[M]) within(limit int) (messages []M) {
+	bound := 0
 	for _, e := range l.entries {
-		if limit -= jsonSize(e.message); limit < 0 {
-			break
+		bound += jsonSizeBound(e.message)
+	}
+	mayOverflow := bound > limit
+	for _, e := range l.entries {
+		if mayOverflow {
+			if limit -= jsonSize(e.message); limit < 0 {
+				break
+			}
 		}
 		messages = append(messages, e.message)
 	}
 	return messages
 }
+
+// jsonSizeBound is never below jsonSize, and costs far less. A byte of the wire format takes at most six in JSON, and the
+// constant covers the keys and the names of enums.
+func jsonSizeBound(m protoreflect.ProtoMessage) int { return 6*pb.Size(m) + 400 }
 
 // jsonSize returns an upper bound for the size of m in a JSON list. In some builds protojson adds a space after each
 // comma. jsonSize always counts those spaces, so its result does not depend on the build.

@@ -18,10 +18,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Store reads the recorded results of frames and parts. Get and Part return ErrNotFound if the retention policy has
-// deleted the record.
+// Store reads the recorded results of frames and parts. If the retention policy has deleted a record, GetAll leaves it
+// out, and GetRun returns ErrNotFound.
 type Store interface {
-	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+	GetAll(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]*inspection.Result, error)
 	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	// WithToolsOrDispositions reports which of the given results contain output from an inspection tool or a
 	// disposition.
@@ -61,10 +61,22 @@ func (r Reader) Messages(ctx context.Context, runs ...trace.Run) ([]*assayv1.Par
 	if err != nil {
 		return nil, fmt.Errorf("details of parts: %w", err)
 	}
+	frames := &frameReader{store: r.Store}
+	views := make([][]trace.ViewTally, len(runs))
+	for i, run := range runs {
+		views[i] = slices.Clone(run.Views)
+		for k := range views[i] {
+			view := &views[i][k]
+			view.Results = slices.DeleteFunc(slices.Clone(view.Results), func(id inspection.ResultID) bool {
+				return view.Verdict() == inspection.Pass && !notable[id]
+			})
+			frames.queue = append(frames.queue, view.Results...)
+		}
+	}
 	messages := make([]*assayv1.Part, len(runs))
 	for i, run := range runs {
 		messages[i] = proto.FromPart(run)
-		if messages[i].Details, err = r.details(ctx, &run, notable); err != nil {
+		if messages[i].Details, err = r.details(ctx, &run, views[i], frames); err != nil {
 			return nil, fmt.Errorf("details of part %s: %w", run.ID, err)
 		}
 	}
@@ -81,19 +93,17 @@ func (r Reader) isPlain(run *trace.Run) bool {
 	return recipe != nil && recipe.Revision == run.RecipeRevision && len(recipe.Tools) == 0
 }
 
+// details returns the details of a run. `views` lists those of its frames that have any, which come next in `frames`.
 func (r Reader) details(
 	ctx context.Context,
 	run *trace.Run,
-	notable map[inspection.ResultID]bool,
+	views []trace.ViewTally,
+	frames *frameReader,
 ) (*assayv1.PartDetails, error) {
 	var c collector
-	for _, view := range run.Views {
-		if view.Verdict() == inspection.Pass {
-			view.Results = slices.DeleteFunc(slices.Clone(view.Results), func(id inspection.ResultID) bool {
-				return !notable[id]
-			})
-		}
-		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, run.Ordinal) }); err != nil {
+	for _, view := range views {
+		err := frames.next(ctx, &c, len(view.Results), func(f *inspection.Result) { c.addOwn(f, run.Ordinal) })
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -138,7 +148,13 @@ func (r Reader) addUnresolved(ctx context.Context, c *collector, findings []trac
 			if !slices.Contains(views[id], view.View) {
 				continue
 			}
-			err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addUnresolved(f, run.Ordinal) })
+			frames := frameReader{store: r.Store, queue: view.Results}
+			err := frames.next(
+				ctx,
+				c,
+				len(view.Results),
+				func(f *inspection.Result) { c.addUnresolved(f, run.Ordinal) },
+			)
 			if err != nil {
 				return err
 			}
@@ -147,23 +163,33 @@ func (r Reader) addUnresolved(ctx context.Context, c *collector, findings []trac
 	return nil
 }
 
-// eachFrame calls visit for each frame of a view. It loads the frames one at a time, because a part may have a thousand
-// frames.
-func (r Reader) eachFrame(
-	ctx context.Context,
-	c *collector,
-	view trace.ViewTally,
-	visit func(*inspection.Result),
-) error {
-	for _, id := range view.Results {
-		switch frame, err := r.Store.Get(ctx, id); {
-		case errors.Is(err, inspection.ErrNotFound):
-			c.truncated = true
-		case err != nil:
-			return err
-		default:
-			visit(&frame)
+// frameBatch is how many frames are loaded at once. A part may have a thousand.
+const frameBatch = 100
+
+// frameReader loads frames in batches, ahead of their use.
+type frameReader struct {
+	store  Store
+	queue  []inspection.ResultID // the frames that have yet to be visited, in order
+	loaded map[inspection.ResultID]*inspection.Result
+	ahead  int // ahead counts the frames at the start of queue that have been loaded.
+}
+
+// next calls visit for the next n frames of the queue. It notes in c if retention has deleted one.
+func (f *frameReader) next(ctx context.Context, c *collector, n int, visit func(*inspection.Result)) (err error) {
+	for range n {
+		if f.ahead == 0 {
+			f.ahead = min(len(f.queue), frameBatch)
+			if f.loaded, err = f.store.GetAll(ctx, f.queue[:f.ahead]); err != nil {
+				return err
+			}
 		}
+		if frame := f.loaded[f.queue[0]]; frame != nil {
+			visit(frame)
+		} else {
+			c.truncated = true
+		}
+		f.queue = f.queue[1:]
+		f.ahead--
 	}
 	return nil
 }

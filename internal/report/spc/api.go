@@ -23,8 +23,7 @@ const (
 
 // Results reads recorded results. store.Store implements it.
 type Results interface {
-	api.Results
-	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
+	ListMeasurements(ctx context.Context, q inspection.Query) ([]inspection.MeasuredFrame, string, error)
 }
 
 // Catalog lists the active recipes.
@@ -52,6 +51,10 @@ func (s handlers) ListCharacteristics(
 	ctx context.Context,
 	r *assayv1.ListCharacteristicsRequest,
 ) (*assayv1.ListCharacteristicsResponse, error) {
+	lines, err := api.AllowedLines(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
 	resp := &assayv1.ListCharacteristicsResponse{}
 	var recipes []string
 	for _, status := range s.catalog.Recipes() {
@@ -68,6 +71,7 @@ func (s handlers) ListCharacteristics(
 		results, truncated, err := s.latestMeasurements(ctx, limit, inspection.Query{
 			Recipe:   name,
 			Line:     r.GetLine(),
+			Lines:    lines,
 			Station:  r.GetStation(),
 			Lot:      r.GetLot(),
 			From:     proto.ToTime(r.GetFrom()),
@@ -84,62 +88,53 @@ func (s handlers) ListCharacteristics(
 	return resp, nil
 }
 
-// latestMeasurements returns up to limit results with measured values, newest first. Only the first measurement of each
+// latestMeasurements returns up to limit frames with measured values, newest first. Only the first measurement of each
 // part is included.
 func (s handlers) latestMeasurements(
 	ctx context.Context,
 	limit int,
 	q inspection.Query,
-) (all []inspection.Result, truncated bool, _ error) {
-	lacksValues := func(r inspection.Result) bool { return len(r.MeasuredRegions()) == 0 }
+) (all []inspection.MeasuredFrame, truncated bool, _ error) {
 	for range maxPages {
-		page, err := api.ScopeResults(s.results).List(ctx, q)
+		first, next, err := s.results.ListMeasurements(ctx, q)
 		if err != nil {
 			return nil, false, err
 		}
-		first, err := s.results.FirstMeasurements(ctx, page.Results)
-		if err != nil {
-			return nil, false, err
-		}
-		all = append(all, slices.DeleteFunc(first, lacksValues)...)
-		if q.Cursor = page.Next; q.Cursor == "" || len(all) >= limit {
+		all = append(all, first...)
+		if q.Cursor = next; q.Cursor == "" || len(all) >= limit {
 			break
 		}
 	}
 	return all[:min(len(all), limit)], q.Cursor != "" || len(all) > limit, nil
 }
 
-// characteristics computes statistics for each measured quantity, such as a width. The results must belong to one
+// characteristics computes statistics for each measured quantity, such as a width. The frames must belong to one
 // recipe and be sorted newest first.
-func characteristics(results []inspection.Result) (all []*assayv1.Characteristic) {
+func characteristics(frames []inspection.MeasuredFrame) (all []*assayv1.Characteristic) {
 	type key struct {
 		camera, view, region, name, unit string
 		min, max                         float64
 	}
 	none := new(math.Inf(1))
 	known := map[key]*assayv1.Characteristic{}
-	for _, r := range results {
-		f := &r.Frame
-		camera := f.Key.CameraName().String()
+	for _, f := range frames {
 		taken := proto.FromLocalTime(f.LocalTime)
-		for _, g := range r.MeasuredRegions() {
-			for _, v := range g.Values {
-				if v.Number == nil || v.Name == inspection.ValueClassNumber { // A class's number has no mean or spread.
-					continue
-				}
-				k := key{camera, f.View, g.Name, v.Name, v.Unit, *cmp.Or(v.Min, none), *cmp.Or(v.Max, none)}
-				c := known[k]
-				if c == nil {
-					c = &assayv1.Characteristic{Camera: camera, Recipe: f.Recipe, View: f.View, Region: g.Name}
-					c.Value = proto.FromValue(v)
-					known[k] = c
-					all = append(all, c)
-				}
-				c.Since = taken
-				c.Latest = append(c.Latest, *v.Number)
-				if v.Fault() != "" {
-					c.Outside++
-				}
+		for _, m := range f.Measurements {
+			if m.Number == nil || m.Name == inspection.ValueClassNumber { // A class's number has no mean or spread.
+				continue
+			}
+			k := key{f.Camera, f.View, m.Region, m.Name, m.Unit, *cmp.Or(m.Min, none), *cmp.Or(m.Max, none)}
+			c := known[k]
+			if c == nil {
+				c = &assayv1.Characteristic{Camera: f.Camera, Recipe: f.Recipe, View: f.View, Region: m.Region}
+				c.Value = proto.FromValue(m.Value)
+				known[k] = c
+				all = append(all, c)
+			}
+			c.Since = taken
+			c.Latest = append(c.Latest, *m.Number)
+			if m.Fault() != "" {
+				c.Outside++
 			}
 		}
 	}

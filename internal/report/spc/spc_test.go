@@ -16,12 +16,14 @@ func wantIndices(t *testing.T, c *assayv1.Characteristic, want string) {
 	}
 }
 
-func measured(camera string, lower *float64, numbers ...float64) (results []inspection.Result) {
+func measured(camera string, lower *float64, numbers ...float64) (results []inspection.MeasuredFrame) {
 	for _, x := range numbers {
 		g := inspection.RegionResult{Values: []inspection.Value{{Number: &x, Min: lower, Max: new(16.0)}, {Text: "a"}}}
-		r := inspection.Result{Judgements: []inspection.Judgement{{Regions: []inspection.RegionResult{g}}}}
+		r := inspection.Result{
+			Judgements: []inspection.Judgement{{Source: inspection.SourceModel, Regions: []inspection.RegionResult{g}}},
+		}
 		r.Frame.Key.Camera = camera
-		results = append(results, r)
+		results = append(results, r.MeasuredFrame())
 	}
 	return results
 }
