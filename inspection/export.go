@@ -3,7 +3,8 @@ package inspection
 // ExportRequest selects the content and format of an export. See docs/how-to/export.md.
 type ExportRequest struct {
 	Table string // parts, results, defects, values or labels
-	// Format is csv, ndjson or parquet. The table "values" also allows dfq. The table "labels" requires coco or yolo.
+	// Format is xlsx, csv, ndjson or parquet. The table "values" also allows dfq. The table "labels" requires coco or
+	// yolo.
 	Format string
 	Query  Query // Query selects the results to export. Its paging and sort order are ignored.
 	// Selection narrows the results of Query.

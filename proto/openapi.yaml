@@ -4432,10 +4432,11 @@ paths:
               - labels
         - name: format
           in: query
-          description: 'The file format: csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS format. The "labels" table uses coco or yolo, and is exported as a ZIP archive.'
+          description: 'The file format: xlsx, csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS format. The "labels" table uses coco or yolo, and is exported as a ZIP archive.'
           schema:
             type: string
             enum:
+              - xlsx
               - csv
               - ndjson
               - parquet
@@ -4598,6 +4599,10 @@ paths:
                 type: string
                 format: binary
             application/vnd.apache.parquet:
+              schema:
+                type: string
+                format: binary
+            application/vnd.openxmlformats-officedocument.spreadsheetml.sheet:
               schema:
                 type: string
                 format: binary

@@ -15342,8 +15342,8 @@ export interface operations {
     export: {
         parameters: {
             query?: {
-                /** @description The file format: csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS format. The "labels" table uses coco or yolo, and is exported as a ZIP archive. */
-                format?: "csv" | "ndjson" | "parquet" | "dfq" | "coco" | "yolo";
+                /** @description The file format: xlsx, csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS format. The "labels" table uses coco or yolo, and is exported as a ZIP archive. */
+                format?: "xlsx" | "csv" | "ndjson" | "parquet" | "dfq" | "coco" | "yolo";
                 serial?: string;
                 run_id?: string;
                 lot?: string;
@@ -15410,6 +15410,7 @@ export interface operations {
                     "text/csv": string;
                     "application/x-ndjson": string;
                     "application/vnd.apache.parquet": string;
+                    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet": string;
                     "text/plain": string;
                     "application/zip": string;
                 };

@@ -34,7 +34,7 @@ func ExportCommand(a *cli.App) *cobra.Command {
 			"The output file appears only when it is complete. With '--out -', check the exit status to see\n" +
 			"whether the export is complete. docs/how-to/export.md describes the columns.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay export parts --lot LOT-7 --format parquet\n" +
-			"  assay export defects --since 8h --out shift.csv\n" +
+			"  assay export defects --since 8h --out shift.xlsx\n" +
 			"  assay export --labels coco --recipe bottle",
 		Args: cli.Args(0, 1, "parts, results, defects or values"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,7 +56,7 @@ func ExportCommand(a *cli.App) *cobra.Command {
 	}
 	flags.Register(cmd)
 	cmd.Flags().
-		StringVar(&format, "format", "", "csv, ndjson or parquet, or dfq for values (default: the extension of --out, else csv)")
+		StringVar(&format, "format", "", "xlsx, csv, ndjson or parquet, or dfq for values (default: the extension of --out, else csv)")
 	cmd.Flags().StringVar(&labels, "labels", "", "write training data instead of a table: coco or yolo")
 	cmd.Flags().
 		StringVarP(&out, "out", "o", "", "the file, or - for standard output (default: assay-TABLE-TIME.FORMAT)")
@@ -76,9 +76,9 @@ func exportRequest(args []string, format, labels, out string) (_ *assayv1.Export
 			usage.Err)
 	}
 	format = cmp.Or(format, strings.ToLower(strings.TrimPrefix(filepath.Ext(out), ".")), "csv")
-	if !slices.Contains([]string{"csv", "ndjson", "parquet", "dfq"}, format) {
+	if !slices.Contains([]string{"xlsx", "csv", "ndjson", "parquet", "dfq"}, format) {
 		return nil, "", fmt.Errorf(
-			"%w: format %q: give --format csv, ndjson or parquet, or dfq for values",
+			"%w: format %q: give --format xlsx, csv, ndjson or parquet, or dfq for values",
 			usage.Err,
 			format,
 		)

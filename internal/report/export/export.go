@@ -1,6 +1,6 @@
-// Package export writes recorded parts, results, defects and measured values as tables (CSV, NDJSON, Parquet or DFQ),
-// and dispositions as training data (COCO or YOLO). It writes to an io.Writer, and leaves transport and access control
-// to its callers. See docs/how-to/export.md.
+// Package export writes recorded parts, results, defects and measured values as tables (XLSX, CSV, NDJSON, Parquet
+// or DFQ), and dispositions as training data (COCO or YOLO). It writes to an io.Writer, and leaves transport and access
+// control to its callers. See docs/how-to/export.md.
 package export
 
 import (
@@ -23,7 +23,7 @@ const (
 // Records reads the recorded results and parts. It is implemented by store.Store.
 type Records interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	EachRun(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	EachRunVerdict(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error)

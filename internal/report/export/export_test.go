@@ -36,7 +36,7 @@ func (f pages) List(_ context.Context, q inspection.Query) (page inspection.Page
 	return page, err
 }
 
-func (pages) EachRun(context.Context, trace.RunQuery, func(trace.Run, []inspection.Result) bool) error {
+func (pages) EachRunVerdict(context.Context, trace.RunQuery, func(trace.Run, []inspection.Result) bool) error {
 	return nil
 }
 

@@ -28,6 +28,13 @@ type origin struct {
 	Revision  *int      `column:"recipe_revision"`
 }
 
+// ownFields holds the plant's own fields as one JSON object, so that the columns do not depend on the data.
+type ownFields struct {
+	Fields string `column:"fields"`
+}
+
+func (f ownFields) fields() inspection.Fields { return inspection.Fields(f.Fields) }
+
 type partRow struct {
 	ID string `column:"part_id"`
 	origin
@@ -41,6 +48,7 @@ type partRow struct {
 	Replaced        bool      `column:"replaced"`
 	IsChallengePart bool      `column:"master"`
 	DecidedAt       time.Time `column:"decided_at"`
+	ownFields
 }
 
 func newPartRow(run trace.Run, frames []inspection.Result) partRow {
@@ -53,6 +61,7 @@ func newPartRow(run trace.Run, frames []inspection.Result) partRow {
 		Complete:        run.Complete,
 		Replaced:        run.Replaced,
 		IsChallengePart: run.IsChallengePart,
+		ownFields:       ownFields{string(run.Fields)},
 		origin: origin{
 			run.First,
 			run.Line,
@@ -140,6 +149,7 @@ type resultRow struct {
 	PoseAngle *float64 `column:"pose_angle"`
 	Codes     string   `column:"codes_read"`
 	Expiry    string   `column:"expiry"`
+	ownFields
 }
 
 type author struct {
@@ -164,6 +174,7 @@ func newResultRow(r inspection.Result) resultRow {
 		Node:        j.Node,
 		Device:      j.Device,
 		Expiry:      r.Frame.Expiry,
+		ownFields:   ownFields{string(r.Frame.Fields)},
 	}
 	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
 		row.Called = new(len(j.Called()))
@@ -204,6 +215,7 @@ type valueRow struct {
 	Calibration *int `column:"calibration"`
 	Refused     bool `column:"refused"`
 	cell
+	ownFields
 }
 
 // cell is a region's position in a grid of repeated regions. Both fields are nil if the region is not in a grid.
@@ -237,6 +249,7 @@ func eachValue(r inspection.Result, write func(valueRow) error) error {
 				Calibration: nonZero(r.Frame.Calibration),
 				Refused:     !accepted,
 				cell:        cellOf(g.Name),
+				ownFields:   ownFields{string(r.Frame.Fields)},
 			}
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
@@ -278,6 +291,7 @@ type defectRow struct {
 	ValueMax    *float64 `column:"value_max"`
 	cell
 	Object *int `column:"object"`
+	ownFields
 }
 
 // eachDefect writes a result's defects that match the selection and have the given class. An empty class means all.
@@ -302,6 +316,7 @@ func eachDefect(r inspection.Result, class string, selected selection, write fun
 			DecidedClass: d.By.Class,
 			DecidedCode:  d.By.Code,
 			author:       author{d.By.Operator, d.By.At, d.By.Comment},
+			ownFields:    ownFields{string(r.Frame.Fields)},
 		}
 		if d.Decision == "" {
 			row.Decision = string(inspection.TruthUndecided)

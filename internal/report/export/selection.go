@@ -104,7 +104,7 @@ func (s selection) eachPart(ctx context.Context, q inspection.Query, write func(
 		return s.eachPartOfResults(ctx, q, write)
 	}
 	var writeErr error
-	err = s.EachRun(ctx, parts, func(run trace.Run, frames []inspection.Result) bool {
+	err = s.EachRunVerdict(ctx, parts, func(run trace.Run, frames []inspection.Result) bool {
 		if !q.Products || !run.IsChallengePart {
 			writeErr = write(newPartRow(run, frames))
 		}

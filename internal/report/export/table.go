@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,6 +26,9 @@ type encoder interface {
 	// finish is called only if all rows were written.
 	finish() error
 }
+
+// tableRow is one of the row types in rows.go.
+type tableRow interface{ fields() inspection.Fields }
 
 type column struct {
 	name  string
@@ -48,11 +53,13 @@ func (c column) cell(row reflect.Value) any {
 	if !v.IsValid() {
 		return nil
 	}
-	switch cell := v.Interface().(type) {
-	case string:
-		if cell != "" {
-			return strings.ToValidUTF8(cell, "\ufffd") // DuckDB refuses a whole file for one bad byte
+	if v.Kind() == reflect.String {
+		if v.Len() == 0 {
+			return nil
 		}
+		return strings.ToValidUTF8(v.String(), "\ufffd") // DuckDB refuses a whole file for one bad byte
+	}
+	switch cell := v.Interface().(type) {
 	case time.Time:
 		if !cell.IsZero() {
 			return cell.UTC()
@@ -65,7 +72,11 @@ func (c column) cell(row reflect.Value) any {
 
 // writeTable writes a table in the given format and returns the number of rows. The function `each` supplies the rows,
 // by calling write once per row.
-func writeTable[Row any](w io.Writer, format string, each func(write func(Row) error) error) (rows int64, err error) {
+func writeTable[Row tableRow](
+	w io.Writer,
+	format string,
+	each func(write func(Row) error) error,
+) (rows int64, err error) {
 	columns := columnsOf[Row]()
 	var enc encoder
 	switch format {
@@ -75,12 +86,20 @@ func writeTable[Row any](w io.Writer, format string, each func(write func(Row) e
 		enc = &ndjsonEncoder{w: w, columns: columns}
 	case "parquet":
 		enc = newParquet(w, columns)
+	case "xlsx":
+		fieldNames, err := surveySheet(each)
+		if err != nil {
+			return 0, err
+		}
+		book, err := newXLSX(w, columns, fieldNames)
+		if err != nil {
+			return 0, err
+		}
+		defer book.close()
+		enc = book
 	default:
-		err = fmt.Errorf(
-			"%w: format %.40q: use csv, ndjson or parquet, or dfq for values",
-			inspection.ErrInvalid,
-			format,
-		)
+		err = fmt.Errorf("%w: format %.40q: use xlsx, csv, ndjson or parquet, or dfq for values",
+			inspection.ErrInvalid, format)
 	}
 	if err != nil {
 		return 0, err
@@ -122,13 +141,17 @@ func (e *csvEncoder) write(cells []any) error {
 		case nil:
 			e.record[i] = ""
 		case string:
-			e.record[i] = formulaStart.ReplaceAllString(cell, "$1'$2")
+			if e.record[i] = cell; mayHoldFormula(cell) {
+				e.record[i] = formulaStart.ReplaceAllString(cell, "$1'$2")
+			}
 		case time.Time:
 			e.record[i] = cell.Format(timeLayout)
 		case float64:
 			e.record[i] = strconv.FormatFloat(cell, 'f', -1, 64)
-		default:
-			e.record[i] = fmt.Sprint(cell)
+		case int:
+			e.record[i] = strconv.Itoa(cell)
+		case bool:
+			e.record[i] = strconv.FormatBool(cell)
 		}
 	}
 	return e.w.Write(e.record)
@@ -137,6 +160,14 @@ func (e *csvEncoder) write(cells []any) error {
 // formulaStart matches text that a spreadsheet could take for the start of a formula. It also matches after a
 // semicolon, because spreadsheets in some locales split cells at semicolons.
 var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[=+@＝＋－＠-])`)
+
+// mayHoldFormula is a quick test that spares most cells the slow formulaStart. It is false for a text that begins with
+// an ASCII letter or digit, and has no character after which a spreadsheet may begin a new cell.
+func mayHoldFormula(text string) bool {
+	first := rune(text[0])
+	beginsPlainly := first < utf8.RuneSelf && (unicode.IsLetter(first) || unicode.IsDigit(first))
+	return !beginsPlainly || strings.ContainsAny(text, ";\t\r\n")
+}
 
 func (e *csvEncoder) finish() error {
 	e.w.Flush()

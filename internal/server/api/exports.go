@@ -206,6 +206,7 @@ func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 func setDownloadHeaders(h http.Header, req *assayv1.ExportRequest) {
 	name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"), req.GetFormat())
 	contentType, ok := map[string]string{
+		"xlsx":    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
 		"csv":     "text/csv; charset=utf-8",
 		"ndjson":  "application/x-ndjson",
 		"parquet": "application/vnd.apache.parquet",

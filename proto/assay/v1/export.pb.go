@@ -25,8 +25,8 @@ type ExportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// parts, results, defects, values or labels.
 	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	// The file format: csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the Q-DAS
-	// format. The "labels" table uses coco or yolo, and is exported as a ZIP archive.
+	// The file format: xlsx, csv (the default over HTTP), ndjson or parquet. The "values" table also supports dfq, the
+	// Q-DAS format. The "labels" table uses coco or yolo, and is exported as a ZIP archive.
 	Format string `protobuf:"bytes,2,opt,name=format,proto3" json:"format,omitempty"`
 	// The table "parts" applies the filter to the parts themselves if PartFilter has all of the given criteria, apart
 	// from `products`. Otherwise it contains the parts that have a matching result.

@@ -30,7 +30,8 @@ func recordForExport(t *testing.T) string {
 	verdicts := []inspection.Verdict{inspection.Fail, inspection.Review, inspection.Pass, inspection.Undetermined}
 	for i, v := range verdicts {
 		e := storetest.Entry(uint64(i+1), v)
-		e.Frame.Serial = []string{"007", "=1+1", "板-3", ""}[i]
+		e.Frame.Serial = []string{"00123", "=1+1", "板-3", ""}[i]
+		e.Frame.Lot = "12345678901234567890"
 		e.Frame.RunID = fmt.Sprint("run-", i)
 		e.Frame.WorkOrder = ""
 		e.Received = e.Received.Add(time.Duration(i) * time.Microsecond)
@@ -44,7 +45,7 @@ func recordForExport(t *testing.T) string {
 
 func TestExportIsReadByPandasAndDuckDB(t *testing.T) {
 	t.Parallel()
-	const readers = "pandas==3.1.2 pyarrow==27.0.0 duckdb==2.0.1"
+	const readers = "pandas==3.1.2 pyarrow==27.0.0 duckdb==2.0.1 openpyxl==3.1.5"
 	const zone = "TZ=Asia/Shanghai"
 	n := testutil.NewChildNode(t, "node.data_dir="+recordForExport(t)).UseTinyModel("tiny")
 	n.Env = []string{zone}
@@ -52,6 +53,7 @@ func TestExportIsReadByPandasAndDuckDB(t *testing.T) {
 	dir := t.TempDir()
 	for file, args := range map[string][]string{
 		"parts.parquet":   {"parts", "--format", "parquet"},
+		"parts.xlsx":      {"parts"},
 		"parts.csv":       {"parts"},
 		"parts.ndjson":    {"parts"},
 		"results.parquet": {"results"},

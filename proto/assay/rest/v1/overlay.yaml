@@ -224,7 +224,7 @@ parameters:
   by: { schema: { enum: [quarter_hour, hour, day, lot, line, station, recipe, class, part_class, location, reason, named_reason] } }
   period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
   table: { schema: { enum: [parts, results, defects, values, labels] } }
-  format: { schema: { enum: [csv, ndjson, parquet, dfq, coco, yolo] } }
+  format: { schema: { enum: [xlsx, csv, ndjson, parquet, dfq, coco, yolo] } }
 
 # The responses that operations have in common. An operation below may replace one, to say more.
 commonResponses:
@@ -360,6 +360,7 @@ operations:
           text/csv: *binary
           application/x-ndjson: *binary
           application/vnd.apache.parquet: *binary
+          application/vnd.openxmlformats-officedocument.spreadsheetml.sheet: *binary
           text/plain: *binary
           application/zip: *binary
   getBackup:

@@ -4,6 +4,7 @@ import os
 import sys
 
 import duckdb
+import openpyxl
 import pandas as pd
 
 
@@ -26,7 +27,7 @@ typed = ["received", "decided_at", "run", "score", "complete"]
 parts = pd.read_parquet("parts.parquet")
 check("pandas types", [str(parts[c].dtype) for c in typed], ["datetime64[us, UTC]"] * 2 + ["int64", "float64", "bool"])
 check("time", parts.received[0].isoformat(), "2026-11-22T08:00:04.000003+00:00")
-check("serial", values(parts.serial), [None, "板-3", "=1+1", "007"])
+check("serial", values(parts.serial), [None, "板-3", "=1+1", "00123"])
 check("score", values(parts.score), [None, None, 0.875, 0.875])
 check("no decided_at", list(parts.decided_at.isna()), [True, True, True, False])
 check("replaced", values(parts.replaced), [False] * 4)
@@ -63,7 +64,19 @@ check(
 csv = pd.read_csv("parts.csv", parse_dates=["received"], dtype={"serial": str})
 lines = pd.read_json("parts.ndjson", lines=True)
 lines["received"] = pd.to_datetime(lines.received)
-check("CSV serial", values(csv.serial), [None, "板-3", "'=1+1", "007"])
+check("CSV serial", values(csv.serial), [None, "板-3", "'=1+1", "00123"])
 for name, other in ("CSV", csv), ("NDJSON", lines):
     same = list(other) == list(parts) and all(values(other[c]) == values(parts[c]) for c in typed if c != "decided_at")
     check(f"{name} agrees, in zone", (same, str(other.received.dt.tz)), (True, "UTC"))
+
+header, *rows = openpyxl.load_workbook("parts.xlsx").active.iter_rows()
+sheet = {name.value: [row[i] for row in rows] for i, name in enumerate(header)}
+check("XLSX columns", list(sheet), list(parts))
+check("XLSX serial", [cell.value for cell in sheet["serial"]], [None, "板-3", "=1+1", "00123"])
+check("XLSX has no formula", [cell.data_type for cell in sheet["serial"][1:]], ["s"] * 3)
+check("XLSX twenty digits", sheet["lot"][0].value, "12345678901234567890")
+check(
+    "XLSX types",
+    [repr(sheet[name][2].value) for name in ("received", "run", "score", "complete")],
+    ["datetime.datetime(2026, 11, 22, 8, 0, 2)", "1", "0.875", "True"],
+)
