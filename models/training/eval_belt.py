@@ -366,7 +366,6 @@ def main() -> int:
         # The agent must find a killed node again at the same address.
         settings = [f"listen.grpc={free_address()}"]
         with ChildNode(ASSAYD, work / "data", work / "node.log", settings) as node:
-            run(BIN / "assay", "--addr", node.grpc, "status", "--wait", "5m")
             suite = Suite(node, work, arguments)
             for row in arguments.rows:
                 getattr(suite, f"row_{row}")()
