@@ -897,21 +897,21 @@ export const en = (part: string) => ({
   },
   unobserved: {
     title: 'Unobserved periods',
-    summary: (count: number, length: string) =>
-      `The belt was not observed for ${length}, in ${count} period${count === 1 ? '' : 's'}. Parts of these times may be missing from the figures, or be counted twice.`,
+    summary: (n: number, length: string) =>
+      `The belt was not observed for ${length}, in ${count(n, 'period')}. Parts of these times may be missing from the figures, or be counted twice.`,
     camera: 'Camera',
     from: 'From',
     length: 'Length',
     cause: 'Cause',
-    latest: (count: number) => `The latest ${count} are shown.`,
-    reasons: {
+    latest: (n: number) => `The latest ${n} are shown.`,
+    reasons: byValue({
       LOST_FRAMES: 'Images were lost',
       NO_ANSWER: 'No node answered',
       BAD_IMAGE: 'The image was unusable',
       TOO_FAST: 'The belt was too fast',
       REVERSAL: 'The belt ran backwards',
       FROZEN_CAMERA: 'The camera was frozen',
-    } as Record<string, string | undefined>,
+    }),
   },
   lotReport: {
     title: 'Lot report',
