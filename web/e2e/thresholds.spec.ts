@@ -178,16 +178,18 @@ test.describe('without saving', () => {
     page,
     review,
   }) => {
-    const download = async (content: string) => {
+    const download = async (content: string, format?: string) => {
       await review.chooseInMenu('Export')
       await review.dialog.getByLabel('Content').selectOption({ label: content })
+      if (format) await review.dialog.getByLabel('Format').selectOption(format)
       const started = page.waitForEvent('download')
       await review.button('Download').click()
       return readFileSync(await (await started).path(), 'utf8')
     }
 
     const fromCli = await node.cli(['export', 'defects', `--recipe=${recipe}`, '--out=-'])
-    expect(await download('Defects')).toBe(fromCli)
+    expect(await download('Defects', 'csv')).toBe(fromCli)
+    expect(await download('Defects')).toContain('xl/workbook.xml')
 
     const archive = await download('Training data')
     const hasImagesAndLabels = /images\/\w{32}\.jpg.*"bbox".*"name":"short"/s.test(archive)

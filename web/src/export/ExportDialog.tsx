@@ -11,7 +11,8 @@ import { useRequest } from '../ui/hooks.ts'
 import { exportQuery, shownRecords, showsList, type ShownRecords } from './shown.ts'
 import './style.css'
 
-const tableFormats = ['CSV', 'NDJSON', 'Parquet']
+/** The first is proposed, because a spreadsheet opens it with every serial unchanged. */
+const tableFormats = ['XLSX', 'CSV', 'NDJSON', 'Parquet']
 const ownFormats: Record<string, string[] | undefined> = {
   values: [...tableFormats, 'DFQ'],
   labels: ['COCO', 'YOLO'],
