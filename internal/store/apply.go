@@ -385,6 +385,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"recipe_digest", j.Recipe.Digest},
 		{"node", j.Node},
 		{"device", j.Device},
+		{"variant", j.Variant},
 		{"spot_check", j.SpotCheck},
 		{"spot_chance", billionths(j.SpotCheckChance)},
 		{"eject_only", j.EjectOnly},

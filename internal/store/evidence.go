@@ -112,6 +112,7 @@ func judgementsQuery(d Dialect, results string, detail projection) Query[storedJ
 			{"j.recipe_digest", &j.Recipe.Digest},
 			{"j.node", &j.Node},
 			{"j.device", &j.Device},
+			{"j.variant", &j.Variant},
 			{"j.spot_check", &j.SpotCheck},
 			{"j.spot_chance", ShareColumn{&j.SpotCheckChance}},
 			{"j.eject_only", &j.EjectOnly},
@@ -248,6 +249,7 @@ func (r *judgementRow) equals(other inspection.Judgement) bool {
 		a.Recipe == b.Recipe &&
 		a.Node == b.Node &&
 		a.Device == b.Device &&
+		a.Variant == b.Variant &&
 		Micros(a.At) == Micros(b.At) &&
 		r.defects == o.defects &&
 		r.regions == o.regions &&

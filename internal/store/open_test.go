@@ -182,7 +182,7 @@ func TestSchemaConstraintsRefuseInvalidRows(t *testing.T) {
 			"another's judgement": "INSERT INTO judgements SELECT 2 << 20, result, role, verdict, " +
 				"source, reason, detail, defects, regions, codes, facts, timings, model_name, model_version, model_digest, " +
 				"recipe_name, recipe_revision, recipe_digest, node, device, spot_check, spot_chance, at, heatmap, " +
-				"heatmap_png, cause, eject_only FROM judgements WHERE result = 1",
+				"heatmap_png, cause, eject_only, variant FROM judgements WHERE result = 1",
 			"an unknown kind of disposition": "INSERT INTO dispositions (result, kind, judgement, defect_id, " +
 				"operator, comment) VALUES (1, 'fine', 0, 0, 'o', '')",
 			"an effective non-verdict": "UPDATE results SET effective_verdict = 'OK'",

@@ -154,6 +154,7 @@ func Judgement(v inspection.Verdict) inspection.Judgement {
 		},
 		Node:    "node-a",
 		Device:  "cuda:0",
+		Variant: "int8",
 		Timings: inspection.Timings{Queue: 1500 * time.Nanosecond, ComputeInfer: 7 * time.Millisecond},
 		At:      epoch.Add(time.Second),
 	}

@@ -24,8 +24,8 @@ func TestOpenVINOJudgesOnTheCPUAndTheRecordSaysSo(t *testing.T) {
 	if o.Verdict != inspection.Fail || o.Source != inspection.SourceModel {
 		t.Fatalf("a bad board: got %v from %v, want FAIL from the model", o.Verdict, o.Source)
 	}
-	if j := n.Result(o.ResultID).GetJudgements()[0]; j.GetDevice() != "cpu" || j.GetVariant() != "default@openvino" {
-		t.Errorf("the record names %q on %q, want default@openvino on the CPU", j.GetVariant(), j.GetDevice())
+	if j := n.Result(o.Answer.ID).Judgements[0]; j.Device != "cpu" || j.Variant != "default@openvino" {
+		t.Errorf("the record names %q on %q, want default@openvino on the CPU", j.Variant, j.Device)
 	}
 	status, err := assayv1.NewNodeServiceClient(n.Conn()).GetStatus(n.Context(), &assayv1.GetStatusRequest{})
 	testutil.NoError(t, err)

@@ -45,7 +45,7 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 			`INSERT INTO judgements SELECT n + 1, result, role, verdict, source, reason, detail,
 			defects, regions, codes, facts, timings, model_name,
 				model_version, model_digest, recipe_name, recipe_revision, recipe_digest,
-			node, device, spot_check, spot_chance, at, heatmap, heatmap_png, cause, eject_only
+			node, device, spot_check, spot_chance, at, heatmap, heatmap_png, cause, eject_only, variant
 			FROM judgements WHERE result = 3`)},
 		{"a frame is not judged", "0 primary judgements", executeSQL(`DELETE FROM judgements WHERE result = 3`)},
 		{"a fallback says PASS", "nothing was inferred", executeSQL(`PRAGMA ignore_check_constraints = ON`,

@@ -3,6 +3,9 @@
 -- this migration.
 ALTER TABLE results ADD COLUMN max_age INTEGER NOT NULL DEFAULT 0;
 
+-- variant names the graph of the model that ran. It is empty if no model ran, and before this migration.
+ALTER TABLE judgements ADD COLUMN variant TEXT NOT NULL DEFAULT '';
+
 -- answer is the start of the body with which a webhook refused the part.
 ALTER TABLE dead_letters ADD COLUMN answer TEXT NOT NULL DEFAULT '';
 
