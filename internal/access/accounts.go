@@ -169,6 +169,9 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 		return fmt.Errorf("%w: %s has an account: remove it first with 'assay users remove %s'",
 			inspection.ErrExists, who.Name, who.Name)
 	}
+	if err := checkNewName("account", who.Name, reg.accountNames()); err != nil {
+		return err
+	}
 	a := Account{Principal: who, Created: now()}
 	if err := users.setPassword(ctx, &a, password); err != nil {
 		return err

@@ -173,6 +173,9 @@ func (reg *Registry) CreateKey(ctx context.Context, by string, p Principal, expi
 			inspection.ErrExists, p.Name, p.Name,
 		)
 	}
+	if err := checkNewName("key", p.Name, reg.validKeyNames()); err != nil {
+		return "", err
+	}
 	key := newKey()
 	err := reg.save(ctx, by, p.Name, Key{
 		Principal: p,

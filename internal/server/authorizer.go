@@ -64,7 +64,7 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 	if err == nil {
 		source.conn.promote(valid)
 	}
-	admitted, err := authorize(ctx, rule, who, from, err)
+	admitted, err := authorize(ctx, rule, who, actorOf(who, from, authorization != "", source.valid != nil), err)
 	if source.Role == access.Local || source.Name == cameraSocketName {
 		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
@@ -92,7 +92,10 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 	rule := a.rules[pattern] // The rule always exists, because New checks that every route has a rule.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who, valid, err := a.authn.identifyRequest(r)
-		ctx, err := authorize(r.Context(), rule, who, stripPort(r.RemoteAddr), err)
+		_, noSession := r.Cookie(sessionCookie(r))
+		hasKey := r.Header.Get("Authorization") != ""
+		actor := actorOf(who, stripPort(r.RemoteAddr), hasKey, valid != nil && noSession != nil)
+		ctx, err := authorize(r.Context(), rule, who, actor, err)
 		if err != nil {
 			a.refused.Inc()
 			a.errs.WriteHTTP(w, r.WithContext(ctx), err)
@@ -111,9 +114,14 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 // authorize checks whether the rule r allows the caller `who`. The argument err is the error from authenticating the
 // caller, if any. On success, the returned context carries the caller's identity and rights. If access is denied, the
 // context carries only what the audit log needs.
-func authorize(ctx context.Context, r rule, who access.Principal, from string, err error) (context.Context, error) {
-	role := cmp.Or(string(who.Role), inspection.RoleAnonymous)
-	ctx = inspection.WithActor(ctx, inspection.Actor{Name: who.Name, Role: role, From: from})
+func authorize(
+	ctx context.Context,
+	r rule,
+	who access.Principal,
+	actor inspection.Actor,
+	err error,
+) (context.Context, error) {
+	ctx = inspection.WithActor(ctx, actor)
 	if r.right != access.Public { // public calls ignore an invalid key
 		if err == nil {
 			err = r.check(who)
@@ -123,6 +131,19 @@ func authorize(ctx context.Context, r rule, who access.Principal, from string, e
 		}
 	}
 	return access.WithCaller(ctx, who), nil
+}
+
+// actorOf returns a caller as the audit log names it. If a call has both a key and a certificate, the key counts.
+func actorOf(who access.Principal, from string, hasKey, hasCertificate bool) inspection.Actor {
+	actor := inspection.Actor{Name: who.Name, Role: cmp.Or(string(who.Role), inspection.RoleAnonymous), From: from}
+	switch _, isNamed := who.Identity(); {
+	case !isNamed, who.IsSSO():
+	case hasKey:
+		actor.Name = inspection.ActorKey + who.Name
+	case hasCertificate:
+		actor.Name = inspection.ActorCertificate + who.Name
+	}
+	return actor
 }
 
 // origin returns where a gRPC call comes from: the caller's IP address, or the name of the node's socket.

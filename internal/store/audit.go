@@ -54,7 +54,10 @@ func selectAuditEntries(q inspection.AuditQuery) Query[inspection.AuditEntry] {
 	where(isNoun, "action >", action+".")
 	// Match all actions with a prefix such as "station.". The upper bound works because "/" follows "." in ASCII.
 	where(isNoun, "action <", action+"/")
-	where(q.Actor != "", "actor =", StorableText(q.Actor))
+	if actor := StorableText(q.Actor); actor != "" {
+		args = append(args, actor, inspection.ActorKey+actor, inspection.ActorCertificate+actor)
+		terms = append(terms, fmt.Sprintf("actor IN ($%d, $%d, $%d)", len(args)-2, len(args)-1, len(args)))
+	}
 	where(q.Subject != "", "subject =", StorableText(q.Subject))
 	where(!q.Since.IsZero(), "at >=", q.Since.UnixMicro())
 	where(!q.Until.IsZero(), "at <", q.Until.UnixMicro())
