@@ -99,3 +99,12 @@ func TestCommentsHaveTheValues(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestCommentsEndWithThePlantsFieldsOnOneLine(t *testing.T) {
+	var r inspection.Result
+	r.Frame.Fields, _ = inspection.ParseFields("note==1+1\n<b>")
+	const want = `UNDETERMINED; fields: {"note":"=1+1\n\u003cb\u003e"}`
+	if got := frameStep(r).Comments; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
