@@ -81,10 +81,12 @@ func isPageURL(text string) bool {
 // Destinations builds a Destination for each configured webhook, broker and output folder. The settings must be valid.
 // It reads the secret and CA files that the settings name. If a file is missing or unusable on this node, the entry
 // becomes a destination.Unavailable. Each destination's Version is a hash of its settings and file contents.
-func (c Delivery) Destinations() (all []destination.Destination) {
+//
+// findSecret returns the secret with a given secret_id.
+func (c Delivery) Destinations(findSecret func(id string) (string, error)) (all []destination.Destination) {
 	for _, settings := range c.consumers() {
 		s, _ := settings.subscription() // Validate reports the error
-		files := &secretFiles{content: map[string][]byte{}}
+		files := &secretFiles{content: map[string][]byte{}, findSecret: findSecret}
 		d, err := settings.destination(s, files)
 		if err = cmp.Or(files.err, err); err == nil {
 			err = destination.Validate([]destination.Destination{d})
@@ -127,7 +129,9 @@ func (c Consumer) subscription() (destination.Subscription, error) {
 
 func (c Webhook) destination(s destination.Subscription, files *secretFiles) (destination.Destination, error) {
 	switch {
-	case c.SecretFile == "":
+	case c.SecretFile != "" && c.SecretID != "":
+		return nil, errors.New("it has both secret_file and secret_id: remove one of them")
+	case c.SecretFile == "" && c.SecretID == "":
 		return nil, errors.New("it has no secret_file: name one, so that the receiver can verify the sender")
 	case (c.URL == "") == (c.URLFile == ""):
 		return nil, errors.New("it needs either url or url_file: set one of them")
@@ -138,7 +142,7 @@ func (c Webhook) destination(s destination.Subscription, files *secretFiles) (de
 	return destination.Webhook{
 		Subscription: s,
 		URL:          cmp.Or(c.URL, files.line("url_file", c.URLFile, "https://unread")),
-		Secrets:      files.secrets(c.SecretFile),
+		Secrets:      files.secrets(c.SecretFile, c.SecretID),
 		RootCAs:      files.certificates(c.CAFile),
 	}, nil
 }
@@ -195,6 +199,8 @@ type secretFiles struct {
 	unread  bool
 	content map[string][]byte // content caches the contents of each file by path.
 	err     error             // the first error
+
+	findSecret func(id string) (string, error)
 }
 
 func (f *secretFiles) fail(key, path string, err error) {
@@ -236,9 +242,16 @@ func (f *secretFiles) line(key, path, standIn string) string {
 	return text
 }
 
-func (f *secretFiles) secrets(path string) [][]byte {
+// secrets returns a webhook's signing secrets, from a file or else from the database.
+func (f *secretFiles) secrets(path, id string) [][]byte {
 	if f.unread {
 		return [][]byte{nil}
+	}
+	if id != "" {
+		line, err := f.findSecret(id)
+		secrets, invalid := proto.ParseSecrets([]byte(line))
+		f.fail("secret_id", id, cmp.Or(err, invalid))
+		return secrets
 	}
 	secrets, err := proto.ParseSecrets(f.read("secret_file", path))
 	f.fail("secret_file", path, err)

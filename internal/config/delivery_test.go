@@ -36,7 +36,7 @@ func TestWebhookCAFile(t *testing.T) {
 			SecretFile: filepath.Join(dir, "secret"),
 			CAFile:     filepath.Join(dir, name),
 		}}}
-		switch d := settings.Destinations()[0].(type) {
+		switch d := settings.Destinations(nil)[0].(type) {
 		case destination.Webhook:
 			_, err = cert.Verify(x509.VerifyOptions{Roots: d.RootCAs})
 		case destination.Unavailable:
@@ -100,7 +100,7 @@ func TestVersionOfAConsumerFollowsItsSettingsAndFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	read := func() destination.Destination { return Delivery{Webhooks: List[Webhook]{hook}}.Destinations()[0] }
+	read := func() destination.Destination { return Delivery{Webhooks: List[Webhook]{hook}}.Destinations(nil)[0] }
 	put(hook.URLFile, "https://mes/?token=hush\r\n")
 	lacking := read().(destination.Unavailable)
 	put(hook.SecretFile, strings.Repeat("c2Vj", 11))

@@ -173,8 +173,11 @@ type Webhook struct {
 	URL string `koanf:"url" json:"url,omitempty"`
 	// A file that contains the URL. Use it if the URL includes a token.
 	URLFile string `koanf:"url_file" json:"url_file,omitempty"`
-	// A file with the secret that signs each request. If it has two lines, requests are signed with both. Required.
-	SecretFile string `koanf:"secret_file" json:"secret_file"`
+	// A file with the secret that signs each request. If it has two lines, requests are signed with both. Required
+	// without `secret_id`.
+	SecretFile string `koanf:"secret_file" json:"secret_file,omitempty"`
+	// The ID of a secret that the database keeps. The node writes this key when an admin adds the webhook in the page.
+	SecretID string `koanf:"secret_id" json:"secret_id,omitempty"`
 	// The CA of an https receiver, in PEM. Default: the system's.
 	CAFile string `koanf:"ca_file" json:"ca_file,omitempty"`
 }

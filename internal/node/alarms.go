@@ -48,7 +48,7 @@ func (n *Node) liveCameras() monitor.Cameras {
 		Senders:         append(local, remote...),
 		Connected:       connected,
 		Ended:           ended,
-		InSetup:         n.store.InSetup,
+		InSetup:         func(line, name string) bool { return n.store.InSetup(line, name) || n.isRetired(line, name) },
 		TakeoverPending: n.takeover.Pending(),
 	}
 }

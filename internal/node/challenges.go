@@ -52,6 +52,9 @@ func (n *Node) challengeStatus() (warnings []inspection.Problem, notes []string)
 				"%s: parts before a failed challenge of recipe %q are suspect: "+
 					"hold or free them with 'assay challenges'", station, c.Recipe))
 		}
+		if n.isRetired(c.Line, c.Station) {
+			continue
+		}
 		if c.Stopped {
 			station += " is stopped"
 		}

@@ -7,8 +7,12 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
+	"github.com/assay-vision/assay/internal/report/webhooks"
+	"github.com/assay-vision/assay/internal/server/api"
 )
 
 func (n *Node) openDelivery(ctx context.Context) (err error) {
@@ -21,15 +25,29 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 
 		AwaitsTakeover: n.takeover.Pending,
 	}
+	n.webhookSecrets = webhooks.NewSecrets(n.store)
 	n.outbox, err = delivery.New(
 		ctx,
 		self,
-		n.settings.Current().Delivery.Destinations(),
+		n.destinations(ctx, n.settings.Current().Delivery),
 		delivery.SQLStore{Store: n.store},
 		n.log,
 		n.reg,
 	)
 	return err
+}
+
+func (n *Node) destinations(ctx context.Context, settings config.Delivery) []destination.Destination {
+	return settings.Destinations(func(id string) (string, error) { return n.webhookSecrets.Find(ctx, id) })
+}
+
+func (n *Node) webhookFeature() api.Feature {
+	current := func() (config.Delivery, int) {
+		v := n.settings.Current()
+		return v.Delivery, v.Revisions[config.SectionDelivery]
+	}
+	settings := plantSettings{n.settings, n}
+	return webhooks.Feature(webhooks.Deps{Current: current, Settings: settings, Secrets: n.webhookSecrets})
 }
 
 // site returns two callbacks: PageURL gives the web console's URL, and Recipe looks up a recipe by name. They may be

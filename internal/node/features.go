@@ -87,6 +87,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		draftservice.Feature(n.store, n.catalog),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.takeover.Delay(n.outbox.Feature()),
+		n.webhookFeature(),
 		n.jobs.containments.Feature(),
 		n.rollbackWatcher(sets, replays).Feature(),
 		n.calibrations.Feature(n.store, testset.ReaderOf(images)),

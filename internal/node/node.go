@@ -41,6 +41,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/webhooks"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
@@ -61,37 +62,38 @@ type Node struct {
 	agentDir string // agentDir is the folder of the node's own camera agent, or "" if the node has no agent.
 	takeover *backup.Takeover
 
-	store        *store.Store
-	journal      *store.Journal // journal is nil if there is no shared database.
-	audit        *audit.Log
-	images       *images.Store
-	plant        *revisions.Log // plant is the versioned configuration that all nodes share.
-	calibrations *calibration.Revisions
-	bindings     *binding.Service
-	settings     *settings.Service
-	runtime      *ort.Runtime
-	engine       *inference.Engine
-	pipeline     *pipeline.Coordinator
-	capacity     *capacity.Meter
-	residency    residency
-	models       *registry.Registry
-	versions     *catalog.Versions
-	catalog      *catalog.Catalog
-	served       *catalog.ServedModels
-	alarms       *monitor.Monitor
-	server       *server.Server
-	members      *cluster.Membership // nil on a standalone node
-	router       *routing.Router     // nil on a standalone node
-	outbox       *delivery.Outbox
-	features     []api.Feature
-	jobs         *jobOrders
-	cameras      *cameras.Registry
-	freeRunning  freeRunningCameras
-	peers        *cluster.Peers // nil on a standalone node
-	access       *access.Registry
-	firstAdmin   *access.FirstAdmin
-	shared       *sharedRecordCache // shared is nil if there is no shared database.
-	certs        *certs.Manager     // nil if only local clients can connect
+	store          *store.Store
+	journal        *store.Journal // journal is nil if there is no shared database.
+	audit          *audit.Log
+	images         *images.Store
+	plant          *revisions.Log // plant is the versioned configuration that all nodes share.
+	calibrations   *calibration.Revisions
+	bindings       *binding.Service
+	settings       *settings.Service
+	runtime        *ort.Runtime
+	engine         *inference.Engine
+	pipeline       *pipeline.Coordinator
+	capacity       *capacity.Meter
+	residency      residency
+	models         *registry.Registry
+	versions       *catalog.Versions
+	catalog        *catalog.Catalog
+	served         *catalog.ServedModels
+	alarms         *monitor.Monitor
+	server         *server.Server
+	members        *cluster.Membership // nil on a standalone node
+	router         *routing.Router     // nil on a standalone node
+	outbox         *delivery.Outbox
+	webhookSecrets *webhooks.Secrets
+	features       []api.Feature
+	jobs           *jobOrders
+	cameras        *cameras.Registry
+	freeRunning    freeRunningCameras
+	peers          *cluster.Peers // nil on a standalone node
+	access         *access.Registry
+	firstAdmin     *access.FirstAdmin
+	shared         *sharedRecordCache // shared is nil if there is no shared database.
+	certs          *certs.Manager     // nil if only local clients can connect
 
 	testSetKeeper testset.Keeper
 	liveFrames    replay.Tap

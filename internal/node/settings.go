@@ -117,7 +117,7 @@ func (n *Node) configureAlarms(ctx context.Context, v *settings.Values) error {
 }
 
 func (n *Node) configureDelivery(ctx context.Context, v *settings.Values) error {
-	return n.outbox.Configure(ctx, v.Delivery.Destinations())
+	return n.outbox.Configure(ctx, n.destinations(ctx, v.Delivery))
 }
 
 func partRules(c config.Parts, revision int) store.PartRules {

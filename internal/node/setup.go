@@ -67,6 +67,12 @@ func (d stationDirectory) Stations(ctx context.Context) (all []readiness.Station
 	for _, name := range recent {
 		names = append(names, station{name.Line, name.Station})
 	}
+	for _, at := range d.node.removedStations() {
+		// A station that never had a part leaves no trace.
+		if produced, _ := d.HasProduced(ctx, at.line, at.name); produced {
+			names = append(names, at)
+		}
+	}
 	for _, at := range sortStations(names) {
 		all = append(all, d.describe(ctx, at))
 	}
@@ -118,12 +124,12 @@ func (d stationDirectory) describe(ctx context.Context, at station) readiness.St
 	if len(cameras) == 0 && !s.TakesCalls {
 		status.Reason = "no camera is connected: add one, or start its client and check its network"
 	}
-	return readiness.StationInfo{
+	return d.withHistory(ctx, readiness.StationInfo{
 		StationStatus: status,
 		Mode:          d.Mode(at.line, at.name),
 		Order:         s.Order,
 		Cameras:       cameras,
 		Armed:         s.Armed,
 		Stopped:       slices.ContainsFunc(checks, func(c trace.ChallengeStatus) bool { return c.Stopped }),
-	}
+	})
 }

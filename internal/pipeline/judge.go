@@ -93,8 +93,7 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 		return c.ruleJudgement(f.job, inspection.ReasonChangeover, f.job.OrderDoubt), true
 	}
 	if f.job.Recipe == nil {
-		return c.ruleJudgement(f.job, inspection.ReasonUnknownRecipe,
-			fmt.Sprintf("this node has no recipe %q", frame.Recipe)), true
+		return c.judgeWithoutRecipe(f.job), true
 	}
 	if f.invalid != nil {
 		return inspection.ErrorJudgement(f.job, f.invalid, c.cfg.Node, time.Now()), true
@@ -165,4 +164,22 @@ func (c *Coordinator) fallbackJudgement(
 
 func (c *Coordinator) ruleJudgement(job inspection.Job, reason inspection.Reason, detail string) inspection.Judgement {
 	return inspection.RuleJudgement(job, reason, detail, c.cfg.Node, time.Now())
+}
+
+// NoRecipeProblem says why a frame with inspection.NoRecipe is not inspected.
+var NoRecipeProblem = inspection.Problemf("NO_RECIPE",
+	"the station has no recipe: name one in the station's job order, or in the camera's settings")
+
+// judgeWithoutRecipe refuses a frame that names no recipe, or one that this node does not have.
+func (c *Coordinator) judgeWithoutRecipe(job inspection.Job) inspection.Judgement {
+	j := c.ruleJudgement(
+		job,
+		inspection.ReasonUnknownRecipe,
+		fmt.Sprintf("this node has no recipe %q", job.Frame.Recipe),
+	)
+	if job.Frame.Recipe == inspection.NoRecipe {
+		j.Cause.Code = NoRecipeProblem.Code
+		j.Detail = NoRecipeProblem.Text
+	}
+	return j
 }

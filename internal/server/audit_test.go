@@ -101,14 +101,14 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 	secure.probe(t, "GET /v1/recipes", viewer)
 	secure.probe(t, "GET /v1/job?line=L4&station=A", viewer)
 	secure.probe(t, "GET /v1/recipes", "assay_x")
-	want("access.deny ApplyRecipe by anna/viewer", "access.deny POST /v1/recipes by anna/viewer",
-		"access.deny GET /v1/job by anna/viewer", "access.deny GET /v1/recipes by /anonymous")
+	want("access.deny ApplyRecipe by key:anna/viewer", "access.deny POST /v1/recipes by key:anna/viewer",
+		"access.deny GET /v1/job by key:anna/viewer", "access.deny GET /v1/recipes by /anonymous")
 
 	secure.probe(t, "GET /v1/results/{id}", viewer)
 	want() // Asking for a result that does not exist must not be logged as denied access.
 	secure.results.rows = []inspection.Result{{ID: inspection.ResultID(strings.Repeat("a", 32))}}
 	secure.probe(t, "GET /v1/results/{id}", viewer)
-	want("access.deny GET /v1/results/{id} by anna/viewer")
+	want("access.deny GET /v1/results/{id} by key:anna/viewer")
 
 	if err := secure.registry.AddAccount(t.Context(), "test", anna, "her password"); err != nil {
 		t.Fatal(err)
@@ -143,8 +143,8 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 		resp.Body.Close()
 		t.Fatal("a revoked certificate was accepted")
 	}
-	want("certificate.issue cam by root/admin",
-		"certificate.revoke cam by root/admin stolen", "access.deny TLS handshake by /")
+	want("certificate.issue cam by key:root/admin",
+		"certificate.revoke cam by key:root/admin stolen", "access.deny TLS handshake by /")
 }
 
 // auditedRoutes maps each audit action to the routes that record it. gRPC methods are listed by their short name.
@@ -166,6 +166,7 @@ var auditedRoutes = map[string][]string{
 	"settings.change": {
 		"ApplySettings",
 		"SetAlarmRules",
+		"AddWebhook", "RemoveWebhook",
 	},
 	"job.set":                {"SetJob", "SelectProduct", "ForwardSelect"},
 	"part.repair":            {"RecordRepair"},

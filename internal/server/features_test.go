@@ -32,6 +32,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/production"
 	"github.com/assay-vision/assay/internal/report/spc"
+	"github.com/assay-vision/assay/internal/report/webhooks"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
@@ -72,6 +73,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		collection.Feature(collection.Deps{Catalog: noVersions{}, Sets: sets}),
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
+		webhooks.Feature(webhooks.Deps{Current: func() (none config.Delivery, _ int) { return none, 0 }}),
 		containment.New(st, replays, nil, log).Feature(),
 		calibration.NewRevisions(plant).Feature(st, testset.ReaderOf(fakeImages{})),
 		bindings.Feature(nil, func(string) []inspection.CameraConn { return nil }),

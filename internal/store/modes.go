@@ -152,8 +152,7 @@ func (s *Store) InSetup(line, station string) bool {
 // The errors are:
 //   - ErrInvalid for an invalid change
 //   - ErrExists when creating a station that already has a mode or a result
-//   - ErrRefused when removing a station that has a result
-//   - ErrStale if a newer change has already been recorded
+//   - ErrStale if a newer change has already been recorded, or if the mode has changed since c.Base
 func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
 	if err := c.Validate(); err != nil {
 		return err
@@ -169,6 +168,7 @@ func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
 		return nil
 	}
 	s.w.modes.add(staleStamp, c)
+	s.changes.Notify() // Wake the watchers, because retiring a station clears its alarms.
 	s.DB().FollowOwnChange(ctx)
 	if !s.cfg.shared() {
 		return nil
@@ -199,6 +199,10 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 	if cmp.Or(last.Mode, inspection.ModeProduction) == c.Mode && known.Since <= last.Since {
 		return last, nil
 	}
+	if err := c.CheckBase(last); err != nil {
+		return c, err
+	}
+	c.Base = nil
 	c.At = t.w.wall().UTC().Truncate(time.Microsecond)
 	c.Since = t.w.monotonic.now()
 	if t.w.shared {
@@ -211,10 +215,15 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 	}
 	// The lens, light or exposure may have changed during setup, so the station should be challenged. Recording a
 	// changeover makes that test due.
-	if c.Mode == inspection.ModeProduction {
-		if err := t.recordChangeover(inspection.JobOrder{Line: c.Line, Station: c.Station}); err != nil {
-			return c, err
-		}
+	// A retired station returns in production mode, so the same holds for it.
+	if c.Mode != inspection.ModeSetup {
+		err = t.recordChangeover(inspection.JobOrder{Line: c.Line, Station: c.Station})
+	}
+	if err == nil && c.Mode == inspection.ModeRemoved {
+		err = t.clearAlarmsOf(c.Line, c.Station)
+	}
+	if err != nil {
+		return c, err
 	}
 	_, err = t.Exec("DELETE FROM setup_failures WHERE taken < $1", int64(c.Since.Add(-setupFailureAge)))
 	if err != nil {
@@ -224,21 +233,16 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 	return c, cmp.Or(t.insertModes(c), t.Audit(c.AuditEntry()))
 }
 
-// checkUnused refuses to create a station that already exists, or to remove a station that has production results.
+// checkUnused refuses to create a station that already exists.
 func (t *Tx) checkUnused(c, last inspection.ModeChange) error {
-	if !c.Created && c.Mode != inspection.ModeRemoved {
+	if !c.Created {
 		return nil
 	}
 	results, err := anyResultQuery(t.Dialect(), c.Line, c.Station).All(t.ctx, t)
-	switch {
-	case err != nil:
-		return err
-	case c.Created && (len(results) > 0 || last.Since != 0 && last.Mode != inspection.ModeRemoved):
+	if err == nil && (len(results) > 0 || last.Since != 0 && last.Mode != inspection.ModeRemoved) {
 		return fmt.Errorf("%w: choose another name, or switch that station's mode", inspection.ErrExists)
-	case len(results) > 0:
-		return fmt.Errorf("%w: it has inspected parts, so it cannot be removed", inspection.ErrRefused)
 	}
-	return nil
+	return err
 }
 
 func anyResultQuery(d Dialect, line, station string) Query[int] {

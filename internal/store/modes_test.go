@@ -33,7 +33,7 @@ func sortedBy(s *store.Store, e inspection.Entry) []inspection.Entry {
 	return []inspection.Entry{e, {Key: e.Key, Judgement: &refusal, Simulated: e.Simulated}}
 }
 
-func TestOnlyAnUnusedStationIsCreatedOrRemoved(t *testing.T) {
+func TestOnlyAnUnusedStationIsCreated(t *testing.T) {
 	ctx := t.Context()
 	s := storetest.Open(t, t.TempDir())
 	noError(t, s.Commit(ctx, []inspection.Entry{entryAt("USED", "SN1", good)}))
@@ -45,7 +45,7 @@ func TestOnlyAnUnusedStationIsCreatedOrRemoved(t *testing.T) {
 		want   error
 	}{
 		{create("USED"), inspection.ErrExists},
-		{modeChange("USED", inspection.ModeRemoved), inspection.ErrRefused},
+		{modeChange("USED", inspection.ModeRemoved), nil},
 		{create("NEW"), nil},
 		{create("NEW"), inspection.ErrExists},
 		{modeChange("NEW", inspection.ModeSetup), nil}, // The station is already in setup mode, so nothing changes.
@@ -57,8 +57,8 @@ func TestOnlyAnUnusedStationIsCreatedOrRemoved(t *testing.T) {
 		}
 	}
 	audited, err := s.NumberForTest(ctx, "SELECT count(*) FROM audit_log WHERE action LIKE 'station.%'")
-	if err != nil || audited != 3 || s.InSetup("L1", "USED") || !s.InSetup("L1", "NEW") {
-		t.Errorf("got %d audit entries (%v) and the modes %+v, want 3 and only NEW in setup", audited, err, s.Modes())
+	if err != nil || audited != 4 || s.InSetup("L1", "USED") || !s.InSetup("L1", "NEW") {
+		t.Errorf("got %d audit entries (%v) and the modes %+v, want 4 and only NEW in setup", audited, err, s.Modes())
 	}
 }
 

@@ -37,6 +37,10 @@ func printStations(a *cli.App, all ...*assayv1.Station) error {
 				cameras = append(cameras, c.GetName())
 			}
 			problem := cmp.Or(s.GetWarning(), s.GetReason())
+			if s.GetRetired() {
+				mode = "retired"
+				problem = ""
+			}
 			if s.GetStopped() {
 				problem = "a challenge has stopped it: see 'assay challenges'"
 			}

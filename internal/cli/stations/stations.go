@@ -17,6 +17,7 @@ type client = assayv1.SetupServiceClient
 
 // Command returns "assay stations".
 func Command(a *cli.App) *cobra.Command {
+	req := &assayv1.ListStationsRequest{}
 	cmd := &cobra.Command{
 		Use:   "stations [LINE/STATION]",
 		Short: "List the stations with mode, job order and cameras, or show one with its PLC's handshake",
@@ -27,13 +28,16 @@ func Command(a *cli.App) *cobra.Command {
 			"  assay stations line-1/aoi",
 		Args: cli.Args(0, 1, "a station as LINE/STATION, or none"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			req := &assayv1.ListStationsRequest{}
 			if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
 				return err
 			}
 			return cli.Call(a, cmd, "list stations", assayv1.NewSetupServiceClient,
 				func(ctx context.Context, c client) error {
 					resp, err := c.ListStations(ctx, req)
+					if err == nil && req.GetRetired() && len(resp.GetStations()) == 0 && !a.JSON {
+						fmt.Fprintln(a.Out, "No station is retired.")
+						return nil
+					}
 					if err != nil {
 						return err
 					}
@@ -57,7 +61,8 @@ func Command(a *cli.App) *cobra.Command {
 			cli.ExitStatusHelp,
 		Example: "  assay stations live line-1/aoi --reason \"ten good and two bad parts were judged right\"",
 	})
-	cmd.AddCommand(setup, live, bindingsCommand(a), confirmCommand(a))
+	cmd.Flags().BoolVar(&req.Retired, "retired", false, "list the retired stations instead")
+	cmd.AddCommand(setup, live, retireCommand(a), bindingsCommand(a), confirmCommand(a))
 	return cmd
 }
 

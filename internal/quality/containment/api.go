@@ -229,5 +229,6 @@ func fromContainmentItem(it Item) *assayv1.ContainmentItem {
 		View:     it.View,
 		Received: proto.FromTime(it.Received),
 		Held:     it.Held,
+		Verdict:  proto.FromVerdict(it.Verdict),
 	}
 }

@@ -285,6 +285,10 @@ func (s SQLStore) ContainmentItems(
 			{"view", &it.View},
 			{"received", store.TimeColumn{&it.Received}},
 			{"CASE WHEN state = 'held' THEN 1 ELSE 0 END", &it.Held},
+			{
+				"coalesce((SELECT r.effective_verdict FROM results r WHERE r.n = containment_items.result), 'UNDETERMINED')",
+				store.TextColumn{&it.Verdict},
+			},
 		}
 	}, from, id, before, kind, limit))
 	if err != nil {

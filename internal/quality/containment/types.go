@@ -101,4 +101,6 @@ type Item struct {
 	View     string
 	Received time.Time
 	Held     bool // Held is true if the containment has put the frame on hold and has not withdrawn the hold.
+	// Verdict is the frame's effective verdict now. It is UNDETERMINED if the result has been deleted.
+	Verdict inspection.Verdict
 }

@@ -20,7 +20,7 @@ import (
 
 // StationDirectory lists the plant's stations, and stores whether each station is in setup mode or in production.
 type StationDirectory interface {
-	// Stations returns all stations, sorted by line and name.
+	// Stations returns all stations, including the retired ones, sorted by line and name.
 	Stations(ctx context.Context) ([]readiness.StationInfo, error)
 	// Station returns the details of one station, or ErrNotFound.
 	Station(ctx context.Context, line, name string) (readiness.StationInfo, error)
@@ -78,7 +78,8 @@ func (s *SetupService) ListStations(
 	line := inspection.CleanName(r.GetLine())
 	all, err := s.Stations.Stations(ctx)
 	for _, info := range all {
-		if access.Caller(ctx).CanAccessLine(info.Line) && (line == "" || line == info.Line) {
+		isAsked := info.Retired == r.GetRetired() && (line == "" || line == info.Line)
+		if isAsked && access.Caller(ctx).CanAccessLine(info.Line) {
 			resp.Stations = append(resp.Stations, FromStationInfo(info))
 		}
 	}
@@ -125,7 +126,11 @@ func (s *SetupService) CreateStation(
 	r *assayv1.CreateStationRequest,
 ) (*assayv1.CreateStationResponse, error) {
 	c := inspection.ModeChange{Mode: inspection.ModeSetup, Created: true, By: r.GetBy()}
-	switch _, err := s.prepare(ctx, r, &c); {
+	switch info, err := s.prepare(ctx, r, &c); {
+	// The station has been in production, so its frames must not all count as those of a new station's setup.
+	case err == nil && info.Retired:
+		c.Created = false
+		c.Reason = "the station was retired, and is used again"
 	// The station already exists. Creating it again would put it into setup mode and so stop its production.
 	case err == nil:
 		return nil, fmt.Errorf("station %s/%s: %w: choose another name, or switch that station's mode",
@@ -149,6 +154,7 @@ func (s *SetupService) SetStationMode(
 	r *assayv1.SetStationModeRequest,
 ) (*assayv1.SetStationModeResponse, error) {
 	c := inspection.ModeChange{Mode: proto.ToMode(r.GetMode()), Reason: r.GetReason(), By: r.GetBy()}
+	c.Base = (*inspection.Instant)(r.Base)
 	if _, err := s.prepare(ctx, r, &c); err != nil {
 		return nil, err
 	}
@@ -164,7 +170,8 @@ func (s *SetupService) RemoveStation(
 	ctx context.Context,
 	r *assayv1.RemoveStationRequest,
 ) (*assayv1.RemoveStationResponse, error) {
-	c := inspection.ModeChange{Mode: inspection.ModeRemoved, By: r.GetBy()}
+	c := inspection.ModeChange{Mode: inspection.ModeRemoved, Reason: r.GetReason(), By: r.GetBy()}
+	c.Base = (*inspection.Instant)(r.Base)
 	info, err := s.prepare(ctx, r, &c)
 	switch {
 	case err != nil:

@@ -22,11 +22,13 @@ func FromStationInfo(s readiness.StationInfo) *assayv1.Station {
 		Stopped:      s.Stopped,
 		Warning:      s.Warning.Text,
 		CodedWarning: proto.FromProblem(s.Warning),
+		ModeRevision: int64(s.Mode.Since),
+		Retired:      s.Retired,
 	}
 	if s.Mode.Mode == inspection.ModeSetup {
 		m.Mode = assayv1.StationMode_STATION_MODE_SETUP
 	}
-	if s.Mode.Since != 0 && s.Mode.Mode != inspection.ModeRemoved {
+	if s.Mode.Since != 0 && (s.Mode.Mode != inspection.ModeRemoved || s.Retired) {
 		m.ModeChange = &assayv1.ModeChange{Time: proto.FromTime(s.Mode.At), By: s.Mode.By, Reason: s.Mode.Reason}
 	}
 	if s.Order.Count > 0 {

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,9 +25,7 @@ func (s *InspectionService) resolveJob(job *inspection.Job, repeats *frozen.Hist
 		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
 	}
 	order.Fill(f)
-	if f.Recipe == "" && s.takenInSetup(f) {
-		f.Recipe = noRecipe
-	}
+	f.Recipe = cmp.Or(f.Recipe, inspection.NoRecipe)
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
 		return err
 	}

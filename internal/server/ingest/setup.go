@@ -24,18 +24,6 @@ type setupStart struct {
 	seq   uint64
 }
 
-// noRecipe stands in for the recipe name when a station has no recipe yet. Such a station takes frames in setup mode,
-// to collect training images for its first product. No real recipe can have this name.
-const noRecipe = "(none)"
-
-func (s *InspectionService) takenInSetup(f *inspection.Frame) bool {
-	if s.deps.Modes == nil {
-		return false
-	}
-	mode, _ := s.deps.Modes.ModeAt(f.Key.Line, f.Key.Station, f.Capture)
-	return mode == inspection.CapturedInSetup
-}
-
 // applyMode marks the job's frame as a setup frame if its image was taken in setup mode.
 func (s *InspectionService) applyMode(job *inspection.Job) {
 	f := &job.Frame

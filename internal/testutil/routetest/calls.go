@@ -51,6 +51,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.DeliveryService/Redeliver",
 	"/assay.v1.AlarmService/ForgetCamera", "/assay.v1.TakeoverService/ConfirmTakeover",
 	"/assay.v1.AlarmService/SetAlarmRules",
+	"/assay.v1.WebhookService/AddWebhook", "/assay.v1.WebhookService/RemoveWebhook",
 	// AcknowledgeAlarms runs only two SQL statements for each of at most 200 alarms.
 	"/assay.v1.AlarmService/AcknowledgeAlarms",
 	"/assay.v1.PartService/RecordRepair",
