@@ -31,6 +31,7 @@ export const otherWords = {
 /** What no text on the page may contain, even if it is put together from data. */
 export const notations = {
   'a recipe key': recipeKey,
+  'a raw error': /Failed to fetch|signal timed out|^HTTP \d{3}$|(^|: )(invalid|stale): /,
   'a version that is not written out': /\brev\. |[\w>]@(\d+(?![\w-]|\.\d)|<)/,
 }
 

@@ -24,18 +24,19 @@ function reportProblems(): void {
   new MutationObserver(report).observe(document, changes)
 }
 
-/** Runs in the page. Reports each new text that is a message of the node, or may contain a key or a version. */
+/** Runs in the page. Reports each new text that is a message of the node, or may contain a key, a version or a raw error. */
 function reportTexts(): void {
   // These show a file, a command or a record of the audit log as it is.
   const verbatim =
     'code, pre, style, textarea, .yaml-editor, .cm-tooltip, .versions-diff, [data-verbatim]'
+  const suspect = /[_@]|[a-z\]]\.[a-z]|rev\.|fetch|timed out|HTTP|invalid|stale/
   const reported = new Set<string>()
   const visit = (node: Node) => {
     node.childNodes.forEach(visit)
     const parent = node.parentElement
     if (!(node instanceof Text) || !parent?.isConnected || parent.closest(verbatim)) return
     const isMessage = parent.matches('span[lang=en], [data-problem], p.error')
-    if (!isMessage && !/[_@]|[a-z\]]\.[a-z]|rev\./.test(node.data)) return
+    if (!isMessage && !suspect.test(node.data)) return
     const shown = JSON.stringify({ text: node.data, isMessage })
     if (!reported.has(shown)) console.debug(`text shown: ${shown}`)
     reported.add(shown)

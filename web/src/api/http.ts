@@ -1,8 +1,6 @@
 // JSON requests to the node, and their errors.
-import { languageTag, textsFor } from '../i18n/index.ts'
-import { inPageWords } from '../problems/pageWords.ts'
-import { sentenceOf } from '../problems/sentence.ts'
 import type { Error as WireError } from '../wire.gen.ts'
+import { describeAnswer, noAnswer } from './errors.ts'
 
 /** A change that the gate has refused, and kept as a draft. */
 export type GateError = NonNullable<WireError['held']>
@@ -41,6 +39,8 @@ export const identityChangedEvent = 'assay:user'
 
 /** A node that takes longer counts as unreachable. Milliseconds. */
 export const defaultTimeout = 30_000
+/** For work that yields to the line on a busy node, and for large files. Milliseconds. */
+export const longTimeout = 3600_000
 
 /** Gets the share of a request's body that is sent, from 0 to 1. */
 export type UploadListener = (share: number) => void
@@ -53,66 +53,50 @@ function upload(url: string, init: RequestInit, onUpload: UploadListener): Promi
     request.open(init.method!, url)
     request.upload.onprogress = ({ loaded, total }) => onUpload(loaded / total)
     request.onload = () => resolve(new Response(request.responseText, { status: request.status }))
-    request.onerror = () => reject(new TypeError('Failed to fetch'))
+    request.onerror = () => reject(new TypeError('the upload broke off'))
     request.onabort = () => reject(init.signal!.reason)
     init.signal?.addEventListener('abort', () => request.abort())
     request.send(init.body as FormData)
   })
 }
 
-const isChinese = () => globalThis.document?.documentElement?.lang === languageTag('zh')
+type Request = [url: string, init?: RequestInit & { onUpload?: UploadListener }, timeout?: number]
 
-/** The node's words are English. In another language, the meaning of its code comes first. */
-function translate(code: number | 'unreachable' | undefined, message: string): string {
-  if (!isChinese()) return message
-  const { errors, otherError, withOriginal } = textsFor('zh')
-  return withOriginal(errors[codeNames[code ?? ''] ?? ''] ?? otherError, message)
+/** Turns the browser's error into the page's, unless the caller has cancelled the request. */
+const failed = (init?: RequestInit) => (error: Error) => {
+  throw init?.signal?.aborted ? error : noAnswer(error)
 }
 
-/** Of google.rpc.Code. */
-const codeNames: Record<string, string | undefined> = {
-  3: 'INVALID_ARGUMENT',
-  4: 'DEADLINE_EXCEEDED',
-  5: 'NOT_FOUND',
-  6: 'ALREADY_EXISTS',
-  7: 'PERMISSION_DENIED',
-  8: 'RESOURCE_EXHAUSTED',
-  9: 'FAILED_PRECONDITION',
-  10: 'ABORTED',
-  14: 'UNAVAILABLE',
-  16: 'UNAUTHENTICATED',
-  unreachable: 'UNAVAILABLE',
-}
-
-export const fetchJSON = async <T>(...request: Parameters<typeof fetchResponse>) =>
-  (await (await fetchResponse(...request)).json()) as T
-
-/** Returns a successful response, and throws the node's error otherwise. */
-export async function fetchResponse(
-  url: string,
-  init?: RequestInit & { onUpload?: UploadListener },
-  timeout = defaultTimeout,
-): Promise<Response> {
+/** Returns the response, whatever its status. Every request of the page is sent here. */
+export function send(...[url, init, timeout = defaultTimeout]: Request): Promise<Response> {
   const deadline = AbortSignal.timeout(timeout)
   const signal = init?.signal ? AbortSignal.any([deadline, init.signal]) : deadline
   const sent = init?.onUpload
     ? upload(url, { ...init, signal }, init.onUpload)
     : fetch(url, { ...init, signal })
-  const response = await sent.catch((error: Error) => {
-    throw init?.signal?.aborted ? error : new Error(translate('unreachable', error.message))
-  })
+  return sent.catch(failed(init))
+}
+
+export const fetchJSON = async <T>(...request: Request) =>
+  (await (await fetchResponse(...request)).json().catch(failed(request[1]))) as T
+
+/** Downloads an image or another file. */
+export const fetchBlob = async (url: string, signal?: AbortSignal) =>
+  (await fetchResponse(url, { signal }, longTimeout)).blob().catch(failed({ signal }))
+
+/** Returns a successful response, and throws the node's error otherwise. */
+export async function fetchResponse(...request: Request): Promise<Response> {
+  const response = await send(...request)
   if (response.ok) return response
 
   const { status } = response
-  const body = (await response.json().catch(() => ({}))) as Partial<WireError>
-  const message =
-    (body.problem && sentenceOf(body.problem, isChinese() ? 'zh' : 'en')) ??
-    translate(body.code, inPageWords(body.message ?? `HTTP ${status}`))
+  const body = ((await response.json().catch(() => null)) ?? {}) as Partial<WireError>
+  const message = describeAnswer(status, body)
   if (status === unauthorizedStatus) {
     dispatchEvent(new Event(loginRequiredEvent))
     throw new UnauthenticatedError(message) // not a refusal, so the caller tries again after the login
   }
-  if (status === forbiddenStatus && init?.method === 'POST') {
+  if (status === forbiddenStatus && request[1]?.method === 'POST') {
     dispatchEvent(new Event(identityChangedEvent))
   }
 

@@ -1,6 +1,6 @@
 // Calls and URLs by route template. The types come from the API description, so tsc checks both.
 import type { paths } from '../wire.gen.ts'
-import { defaultTimeout, fetchJSON, type UploadListener } from './http.ts'
+import { defaultTimeout, fetchJSON, longTimeout, send, type UploadListener } from './http.ts'
 
 type Operations = {
   [
@@ -121,15 +121,15 @@ const callWithin =
 export const call = callWithin(defaultTimeout)
 
 /** For calls that load models, train or wait for replays. They yield to the line on a busy node. */
-export const longCall = callWithin(3600_000)
+export const longCall = callWithin(longTimeout)
 
 /** For a caller that reads the status itself: no status throws, or asks for a login. */
 export function rawCall<R extends Route, B extends PropertyKey = never>(
   route: R,
   ...[options]: Args<R, CallOptions<R, never, B>>
 ): Promise<Omit<Response, 'json'> & { json(): Promise<Answer<R>> }> {
-  const { url, init, timeout = defaultTimeout } = toRequest(route, options as Unchecked)
-  return fetch(url, { ...init, signal: AbortSignal.timeout(timeout) })
+  const { url, init, timeout } = toRequest(route, options as Unchecked)
+  return send(url, init, timeout)
 }
 
 /** A query without its empty parameters. */

@@ -18,6 +18,7 @@ export const filterNames = [
   'recipe',
   'class',
   'lot',
+  'field',
   'day',
   'from',
   'to',
@@ -100,6 +101,7 @@ export function toApiFilter(filter: Filter): URLSearchParams {
     station: filter.station,
     recipe: filter.recipe,
     lot: filter.lot,
+    field: filter.field,
     defect_class: filter.decision === 'escape' ? '' : parseKind(filter.class).class, // no model called a missed defect
     from: fromLocalTime(filter.from) || (filter.day && midnight(filter.day, 0)),
     to: fromLocalTime(filter.to) || (filter.day && midnight(filter.day, 1)),

@@ -1,4 +1,5 @@
 import { useEffect, useState, type FormEvent } from 'react'
+import { messageOf } from '../api/errors.ts'
 import { useApp } from '../app/context.ts'
 import { navigate } from '../app/route.ts'
 import { Dialog } from '../ui/Dialog.tsx'
@@ -54,7 +55,7 @@ function FirstAdminDialog({
       navigate('start', {}, true) // without the token
       if (identity) return onLoggedIn(identity)
     } catch (failure) {
-      setError((failure as Error).message)
+      setError(messageOf(failure))
     }
     setBusy(false)
     onFailed()

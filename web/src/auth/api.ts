@@ -1,4 +1,5 @@
 // Who uses this browser, and what they may do.
+import { describeAnswer } from '../api/errors.ts'
 import { unauthorizedStatus } from '../api/http.ts'
 import { call, rawCall } from '../api/routes.ts'
 import type { ChangePasswordRequest, CreateFirstAdminRequest, Identity } from '../wire.gen.ts'
@@ -42,7 +43,7 @@ export const createFirstAdmin = (body: CreateFirstAdminRequest) =>
 export async function logIn(name: string, password: string): Promise<Identity | undefined> {
   const response = await rawCall('POST /v1/login', { body: { name, password } })
   if (response.status === unauthorizedStatus) return
-  if (!response.ok) throw new Error(`HTTP ${response.status}`)
+  if (!response.ok) throw new Error(describeAnswer(response.status, {}))
   return response.json()
 }
 
@@ -50,12 +51,12 @@ export async function logIn(name: string, password: string): Promise<Identity | 
 export async function changePassword(request: ChangePasswordRequest): Promise<boolean> {
   const response = await rawCall('POST /v1/password', { body: request })
   if (!response.ok && response.status !== unauthorizedStatus) {
-    throw new Error(`HTTP ${response.status}`)
+    throw new Error(describeAnswer(response.status, {}))
   }
   return response.ok
 }
 
 export async function logOut(): Promise<void> {
   const response = await rawCall('POST /v1/logout')
-  if (!response.ok) throw new Error(`HTTP ${response.status}`)
+  if (!response.ok) throw new Error(describeAnswer(response.status, {}))
 }

@@ -24,6 +24,7 @@ import { kindOf } from '../state/kind.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { Fold } from '../ui/Fold.tsx'
+import { PlantFields } from '../ui/PlantFields.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { locatedPose } from '../viewer/pose.ts'
 import type { ClassRule, Result } from '../wire.gen.ts'
@@ -201,6 +202,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
           [t.time, received && formatDateTime(received)],
         ]}
       />
+      <PlantFields fields={frame?.fields} />
       <div className="part-links">
         <a className="tool-button" href={href('results', { serial: frame?.serial, id })}>
           <Link size={15} />

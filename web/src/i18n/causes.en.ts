@@ -74,6 +74,7 @@ export const causes: Record<keyof typeof reasons | keyof typeof guards, string> 
   MODEL_OUTPUT: 'Invalid result of a check',
   UNKNOWN_CLASS: 'Class without a rule',
   UNKNOWN_RECIPE: 'Unknown product',
+  NO_RECIPE: 'No product set',
   CHANGEOVER: 'Change of product',
   ARMING: 'Image and request do not match',
   MODEL_NOT_READY: 'Model not loaded',

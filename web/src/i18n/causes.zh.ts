@@ -72,6 +72,7 @@ export const causes: typeof en = {
   MODEL_OUTPUT: '检查结果无效',
   UNKNOWN_CLASS: '类别没有规则',
   UNKNOWN_RECIPE: '未知产品',
+  NO_RECIPE: '未设置产品',
   CHANGEOVER: '产品切换',
   ARMING: '图像与请求不对应',
   MODEL_NOT_READY: '模型未加载',

@@ -182,6 +182,9 @@ export const en = (part: string) => ({
   lot: 'Lot',
   expiry: 'Expiry',
   workOrder: 'Work order',
+  field: 'Own field',
+  fieldExample: 'cavity=3',
+  fieldHint: 'Write a name, an equals sign and a value.',
   view: 'View',
   cameraSettings: 'Camera settings',
   station: 'Station',
@@ -787,6 +790,7 @@ export const en = (part: string) => ({
     NO_VIEW: (view: string) => `No camera takes the view ${view}. Notify an engineer.`,
     WRONG_RECIPE: (camera: string) =>
       `Camera ${camera} asks for another product than the job order. Notify an engineer.`,
+    NO_RECIPE: 'The station has no product. An engineer or the MES must set one.',
     RECIPE_NOT_READY: 'Its product cannot be used. Notify an engineer.',
     DISK: 'Results cannot be recorded, because the disk is full or broken. Notify an engineer.',
     DATABASE:
@@ -818,6 +822,9 @@ export const en = (part: string) => ({
     ABORTED: 'Somebody has changed this meanwhile. Look at it again.',
     UNAVAILABLE: 'The node or its database does not answer. Try again later.',
     UNAUTHENTICATED: 'Log in first.',
+    TOO_LARGE: 'This is too large for the node or its proxy. Send fewer or smaller files.',
+    UNREADABLE_FILE: 'The browser cannot read this file. It may be damaged, or it was moved.',
+    PAGE_FAULT: 'The page has a fault. Reload it, and notify an engineer if that does not help.',
   }),
   otherError: 'The node has a fault. Notify an engineer.',
   withOriginal: (text: string, original: string) => `${text} (${original})`,

@@ -79,10 +79,14 @@ const alignment =
 const alignmentInWords = (_: string, joint: string, values: string) =>
   `“${keys.align}”${joint}${values.replace('rigid', 'edges').replace('translation', 'small shift')}`
 
+/** The node puts the kind of an error before its reason, as in "invalid: the name is empty". A quoted name stays. */
+const errorKinds = /("[^"]*")|(?<=^|: )(?:invalid|refused|stale): |^exists already: /g
+
 /** For example, "the recipe lacks min_area_px" becomes "the product lacks “smallest object”". */
 export function inPageWords(message: string): string {
   let previous = ''
   return withPlantTimes(message)
+    .replaceAll(errorKinds, '$1')
     .replaceAll(/\bkey "(\w+_\w+)"/g, 'key $1')
     .replaceAll(alignment, alignmentInWords)
     .replaceAll(tokens, (token) => {

@@ -176,6 +176,7 @@ const remedies: Partial<Record<Code, Place>> = {
   MODEL_OUTPUT: 'checks',
   UNKNOWN_CLASS: 'checks',
   UNKNOWN_RECIPE: 'station',
+  NO_RECIPE: 'station',
   CHANGEOVER: 'station',
   ARMING: 'station',
   MODEL_NOT_READY: 'nodes',

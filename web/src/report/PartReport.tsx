@@ -8,6 +8,7 @@ import { ProblemText } from '../problems/ProblemText.tsx'
 import { parseVerdict, toReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { usePolled } from '../ui/hooks.ts'
+import { PlantFields } from '../ui/PlantFields.tsx'
 import { loadReport, maxRuns, type Answer, type ReportedRun } from './api.ts'
 import { FrameReport } from './FrameReport.tsx'
 import { texts } from './i18n/index.ts'
@@ -101,6 +102,7 @@ function Run({ run, frames, absent }: ReportedRun) {
         <VerdictBadge verdict={parseVerdict(run.verdict)} />
         <span className="muted">{facts.filter(Boolean).join(' · ')}</span>
       </header>
+      <PlantFields fields={run.fields} />
       {run.standing
         .filter(({ partId }) => partId !== run.id)
         .map((finding, i) => (

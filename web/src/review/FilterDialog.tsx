@@ -6,7 +6,8 @@ import { Dialog } from '../ui/Dialog.tsx'
 
 export const filterVerdicts = ['FAIL', 'REVIEW', 'UNDETERMINED', 'PASS'] as const
 
-const textFields = ['line', 'station', 'recipe', 'class', 'lot'] as const
+const textFields = ['line', 'station', 'recipe', 'class', 'lot', 'field'] as const
+type TextField = (typeof textFields)[number]
 
 export function FilterDialog({ onClose }: { onClose(): void }) {
   const { snapshot, t } = useApp()
@@ -18,6 +19,7 @@ export function FilterDialog({ onClose }: { onClose(): void }) {
     onChange: (event: { target: { value: string } }) =>
       setFilter({ ...filter, ...alsoSet, [field]: event.target.value }),
   })
+  const nameAndValue = { pattern: '[^=]+=.*\\S.*', placeholder: t.fieldExample, title: t.fieldHint }
   const apply = (applied: Filter) => {
     onClose()
     navigate(scope.list, paramsOf({ ...scope, filter: applied }))
@@ -34,7 +36,12 @@ export function FilterDialog({ onClose }: { onClose(): void }) {
           <div key={field}>
             <label>
               {t[field]}
-              <input list={`known-${field}`} autoCapitalize="none" {...bind(field)} />
+              <input
+                list={`known-${field}`}
+                autoCapitalize="none"
+                {...(field === 'field' && nameAndValue)}
+                {...bind(field)}
+              />
             </label>
             <Suggestions field={field} />
           </div>
@@ -75,7 +82,7 @@ export function FilterDialog({ onClose }: { onClose(): void }) {
 }
 
 /** The values that a field has in the loaded list. */
-function Suggestions({ field }: { field: (typeof textFields)[number] }) {
+function Suggestions({ field }: { field: TextField }) {
   const { snapshot, classLabel } = useApp()
   const labels = new Map<string, string>()
   for (const item of snapshot.queue.items) {
@@ -84,6 +91,10 @@ function Suggestions({ field }: { field: (typeof textFields)[number] }) {
       continue
     }
     const { key, frame } = item.result
+    if (field === 'field') {
+      for (const pair of Object.entries(frame?.fields ?? {})) labels.set(pair.join('='), '')
+      continue
+    }
     const value = field === 'line' || field === 'station' ? key?.[field] : frame?.[field]
     if (value) labels.set(value, value)
   }

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState, type RefObject } from 'react'
+import { messageOf } from '../api/errors.ts'
 import { gateErrorOf, type GateError, type UploadListener } from '../api/http.ts'
 
 /** A ref to the value of the latest render, for listeners that are registered once. */
@@ -27,7 +28,7 @@ export function usePolled<T>(
     const poll = async () => {
       const next = await load().then(
         (value) => ({ value, error: undefined }),
-        (error: Error) => ({ error: error.message }),
+        (error: Error) => ({ error: messageOf(error) }),
       )
       if (cancelled) return
       setState((last) => ({ ...last, ...next }))
@@ -65,7 +66,7 @@ export function useRequest() {
     void request({ signal, onUpload: setUploaded })
       .catch((error: Error) => {
         if (signal.aborted) return
-        setError(error.message)
+        setError(messageOf(error))
         setGateError(gateErrorOf(error))
       })
       .finally(() => setBusy(false))

@@ -1,6 +1,7 @@
 // The one path by which the page adds images to a product. They wait here only until they have joined its collection,
 // and the upload goes on if the view changes.
 import { useSyncExternalStore } from 'react'
+import { messageOf } from '../../api/errors.ts'
 import { lacksReason, RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { TestItem, UpdateTestItemsRequest } from '../../wire.gen.ts'
@@ -171,9 +172,9 @@ export async function addImages(
 ): Promise<Addition[]> {
   update(product, ({ reading }) => ({ reading: reading + 1, refusal: undefined }))
   const choice = readChoice(chosen, options, askAboutBoxes(product))
-  const { added, ...remarks } = await choice.catch(({ message }: Error) => ({
+  const { added, ...remarks } = await choice.catch((error: unknown) => ({
     added: [],
-    refusal: message.replace(/^invalid: /, ''),
+    refusal: messageOf(error),
   }))
   update(product, ({ all, reading }) => ({
     ...remarks,
@@ -308,7 +309,7 @@ function asRejected(batch: Addition[], error: unknown): Sent {
   if (!(error instanceof RefusedError) || lacksReason(error)) throw error
   const nameOf = (image: TestImage) =>
     'file' in image ? image.file.name : (image.name ?? image.result)
-  return { items: [], rejected: batch.map(({ image }) => `${nameOf(image)}: ${error.message}`) }
+  return { items: [], rejected: batch.map(({ image }) => `${nameOf(image)}: ${messageOf(error)}`) }
 }
 
 export type Selector = (addition: Addition, index: number, all: Addition[]) => boolean
@@ -357,7 +358,7 @@ export async function uploadImages(
       }))
     }
   } catch (error) {
-    update(name, () => ({ error: (error as Error).message, needsReason: lacksReason(error) }))
+    update(name, () => ({ error: messageOf(error), needsReason: lacksReason(error) }))
   }
   update(name, () => ({ isUploading: false }))
 }

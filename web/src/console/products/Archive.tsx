@@ -1,6 +1,7 @@
 // Takes a product to another plant as one file.
 import { Download, Upload } from 'lucide-react'
 import { useRef, useState } from 'react'
+import { fetchBlob } from '../../api/http.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href, path } from '../../app/route.ts'
@@ -32,10 +33,8 @@ export function ExportProduct({ name }: { name: string }) {
       path: { name },
       query: { test_set: withTestSet },
     })
-    const response = await fetch(url, { signal })
-    if (!response.ok) throw new Error((await response.json()).message)
     const link = document.createElement('a')
-    link.href = URL.createObjectURL(await response.blob())
+    link.href = URL.createObjectURL(await fetchBlob(url, signal))
     link.download = `${name}.zip`
     link.click()
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000)

@@ -1,4 +1,4 @@
-import { Monitor, Play, Trash2, Wrench } from 'lucide-react'
+import { Archive, Monitor, Play, Wrench } from 'lucide-react'
 import { useState, type ReactNode } from 'react'
 import { hasBacklog } from '../../alarms/notices.ts'
 import { apiURL } from '../../api/routes.ts'
@@ -22,12 +22,13 @@ import { useTexts } from '../ui/useTexts.ts'
 import { inSetup, nameOf, recipesOf, stationQuery, titleOf, type StationName } from './api.ts'
 import { Capacity, CapacityWarning } from './Capacity.tsx'
 import { Checks } from './Checks.tsx'
-import { RemoveStation, SwitchMode } from './dialogs.tsx'
+import { RetireStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
 import { texts } from './i18n/index.ts'
 import { IoModule } from './IoModule.tsx'
 import { Job } from './Job.tsx'
 import { PlcPorts } from './PlcPorts.tsx'
+import { RetiredStation } from './Retired.tsx'
 import { SetupFrames } from './SetupFrames.tsx'
 import { StationState } from './StationState.tsx'
 
@@ -64,7 +65,7 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
   const details = useResource(apiURL('/v1/stations', { query: stationQuery(name) }), 1500)
   // A dialog keeps the station as it was opened, so that another person's switch does not reverse its button.
   const [switching, setSwitching] = useState<Station>()
-  const [removing, setRemoving] = useState(false)
+  const [retiring, setRetiring] = useState<Station>()
   const station = details.value?.stations[0]
   const changed = () => {
     details.reload()
@@ -73,9 +74,9 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
 
   const changes = station && isEngineer && (
     <>
-      {inSetup(station) && station.cameras.length === 0 && !station.armed && (
-        <button className="tool-button" onClick={() => setRemoving(true)}>
-          <Trash2 size={16} aria-hidden /> {text.remove.action}
+      {(inSetup(station) || (station.cameras.length === 0 && !station.armed)) && (
+        <button className="tool-button" onClick={() => setRetiring(station)}>
+          <Archive size={16} aria-hidden /> {text.retire.action}
         </button>
       )}
       {inSetup(station) ? (
@@ -99,6 +100,13 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
     </>
   )
   const summary = station && <Summary station={station} />
+  if (station?.retired) {
+    return (
+      <Page className="station-page" title={titleOf(name)} {...{ summary, side }}>
+        <RetiredStation station={station} onChanged={changed} />
+      </Page>
+    )
+  }
   return (
     <Page className="station-page" title={titleOf(name)} {...{ summary, actions, side }}>
       <Loaded from={details}>
@@ -141,8 +149,12 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
           onClose={() => setSwitching(undefined)}
         />
       )}
-      {removing && (
-        <RemoveStation station={name} onChanged={onChanged} onClose={() => setRemoving(false)} />
+      {retiring && (
+        <RetireStation
+          station={retiring}
+          onChanged={onChanged}
+          onClose={() => setRetiring(undefined)}
+        />
       )}
     </Page>
   )
@@ -151,7 +163,7 @@ export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged
 function Summary({ station }: { station: Station }) {
   const text = useTexts(texts)
   const change = station.modeChange
-  const since = inSetup(station) ? text.setup.since : text.live.since
+  const since = inSetup(station) || station.retired ? text.setup.since : text.live.since
   return (
     <>
       <StationState station={station} />{' '}

@@ -14,6 +14,7 @@ import { linkTo, recipeOf, titleOf } from './api.ts'
 import { Pace, percent, useCapacity } from './Capacity.tsx'
 import { NewStation } from './dialogs.tsx'
 import { texts } from './i18n/index.ts'
+import { RetiredStations } from './Retired.tsx'
 import { StationPage } from './StationPage.tsx'
 import { StationState } from './StationState.tsx'
 import './style.css'
@@ -67,6 +68,7 @@ export default function StationsPage({ route, identity }: ViewProps) {
           </Card>
         )}
       </Loaded>
+      <RetiredStations />
       {creating && (
         <NewStation {...{ stations }} onCreated={list.reload} onClose={() => setCreating(false)} />
       )}

@@ -1,4 +1,4 @@
-// The dialogs that create, switch and remove a station.
+// The dialogs that create, switch and retire a station.
 import { useId, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -8,7 +8,7 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field, Note } from '../ui/layout.tsx'
 import { Unproven } from '../ui/Unproven.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, linkTo, nameOf, recipeOf, recipesOf, titleOf, type StationName } from './api.ts'
+import { inSetup, linkTo, nameOf, recipeOf, recipesOf, titleOf } from './api.ts'
 import { texts } from './i18n/index.ts'
 
 export function NewStation(props: { stations: Station[]; onCreated(): void; onClose(): void }) {
@@ -47,22 +47,27 @@ export function NewStation(props: { stations: Station[]; onCreated(): void; onCl
   )
 }
 
-interface Props<S> {
-  station: S
+interface Props {
+  station: Station
   onChanged(): void
   onClose(): void
 }
 
-export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
+export function SwitchMode({ station, onChanged, onClose }: Props) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const goesLive = inSetup(station)
   const { title, action, effect } = goesLive ? text.live : text.setup
   const change = async (reason: string) => {
     const mode = goesLive ? 'STATION_MODE_PRODUCTION' : 'STATION_MODE_SETUP'
-    const body = { ...nameOf(station), mode, reason, by: operator } as const
-    await call('POST /v1/stations/mode', { body })
-    onChanged()
+    const body = {
+      ...nameOf(station),
+      mode,
+      reason,
+      by: operator,
+      base: station.modeRevision,
+    } as const
+    await call('POST /v1/stations/mode', { body }).finally(onChanged)
   }
   const obstacle =
     (station.cameras.length === 0 && text.live.noCamera) ||
@@ -88,18 +93,24 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
   )
 }
 
-export function RemoveStation({ station, onChanged, onClose }: Props<StationName>) {
+export function RetireStation({ station, onChanged, onClose }: Props) {
   const { operator } = useApp()
-  const { title, action, effect } = useTexts(texts).remove
-  const remove = async () => {
-    const body = { ...nameOf(station), by: operator }
-    await call('POST /v1/stations/remove', { body })
-    onChanged()
+  const { title, action, effect, inUse } = useTexts(texts).retire
+  const retire = async (reason: string) => {
+    const body = { ...nameOf(station), reason, by: operator, base: station.modeRevision }
+    await call('POST /v1/stations/remove', { body }).finally(onChanged)
     location.hash = 'stations'
   }
   return (
-    <FormDialog title={title(titleOf(station))} submit={action} onSubmit={remove} onClose={onClose}>
+    <FormDialog
+      title={title(titleOf(station))}
+      submit={action}
+      withReason
+      onSubmit={retire}
+      onClose={onClose}
+    >
       <p>{effect}</p>
+      {(station.cameras.length > 0 || station.armed) && <Note tone="warning">{inUse}</Note>}
     </FormDialog>
   )
 }

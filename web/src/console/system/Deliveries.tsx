@@ -1,14 +1,19 @@
+import { Plus } from 'lucide-react'
 import { useState } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
+import { hasEngineerRole } from '../../auth/api.ts'
+import { Fold } from '../../ui/Fold.tsx'
 import type { Delivery, RedeliverRequest } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Field, Loaded, Note, Status } from '../ui/layout.tsx'
+import { NeedsAdmin } from '../ui/NeedsAdmin.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { fromLocalTime, useFormats } from './format.ts'
 import { texts } from './i18n/index.ts'
+import { NewWebhook, RemoveWebhook } from './Webhooks.tsx'
 
 const pollInterval = 3000 // milliseconds
 
@@ -16,28 +21,43 @@ export function Deliveries({ identity }: ViewProps) {
   const text = useTexts(texts).deliveries
   const mayRead = !identity.lines?.length
   const list = useResource(mayRead ? apiURL('/v1/deliveries') : undefined, pollInterval)
+  const [adding, setAdding] = useState(false)
   if (!mayRead) return <p className="muted">{text.forAllLines}</p>
 
+  const isAdmin = identity.role === 'admin'
   const mayResend = ['admin', 'local', 'mes'].includes(identity.role)
   return (
-    <Loaded from={list}>
-      {({ deliveries }) => (
-        <>
-          {deliveries.map((delivery) => (
-            <Consumer
-              key={delivery.name}
-              delivery={delivery}
-              mayResend={mayResend}
-              onResent={list.reload}
-            />
-          ))}
-          <p className="muted">
-            {deliveries.length === 0 && text.none} {text.configure}{' '}
-            <code>assay settings apply delivery.yaml</code>
-          </p>
-        </>
+    <>
+      <Loaded from={list}>
+        {({ deliveries }) => (
+          <>
+            {deliveries.map((delivery) => (
+              <Consumer
+                key={delivery.name}
+                {...{ delivery, mayResend, isAdmin }}
+                onChanged={list.reload}
+              />
+            ))}
+            {deliveries.length === 0 && <p className="muted">{text.none}</p>}
+          </>
+        )}
+      </Loaded>
+      {hasEngineerRole(identity) && (
+        <div className="button-row">
+          <button className="button-secondary" onClick={() => setAdding(true)}>
+            <Plus size={16} aria-hidden />
+            {text.addWebhook}
+          </button>
+        </div>
       )}
-    </Loaded>
+      {adding && !isAdmin && <NeedsAdmin />}
+      {adding && isAdmin && <NewWebhook onChanged={list.reload} onClose={() => setAdding(false)} />}
+      <Fold title={text.others}>
+        <p>{text.configure}</p>
+        <code>assay settings export --dir settings</code>
+        <code>{'assay settings apply settings/delivery.yaml --reason "a new consumer"'}</code>
+      </Fold>
+    </>
   )
 }
 
@@ -51,17 +71,25 @@ function ConsumerState({ delivery }: { delivery: Delivery }) {
   return <Status tone="good">{backlog ? text.sending : text.upToDate}</Status>
 }
 
-function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): void }) {
+interface ConsumerProps {
+  delivery: Delivery
+  mayResend: boolean
+  isAdmin: boolean
+  onChanged(): void
+}
+
+function Consumer(props: ConsumerProps) {
   const { name, url, backlog, failingSince, lastError, refused, latestRefused } = props.delivery
   const text = useTexts(texts).deliveries
   const { time, count } = useFormats()
   const [from, setFrom] = useState<string>()
   const [resentFrom, setResentFrom] = useState('')
+  const [removing, setRemoving] = useState(false)
   const resend = async () => {
     const request: RedeliverRequest = { name, from: fromLocalTime(from) }
     await call('POST /v1/deliveries/redeliver', { body: request })
     setResentFrom(request.from!)
-    props.onResent()
+    props.onChanged()
   }
   return (
     <Card title={name} actions={<ConsumerState delivery={props.delivery} />}>
@@ -83,7 +111,15 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
             {text.resend}
           </button>
         )}
+        {props.isAdmin && /^https?:/.test(url) && (
+          <button className="button-secondary" onClick={() => setRemoving(true)}>
+            {text.remove}
+          </button>
+        )}
       </div>
+      {removing && (
+        <RemoveWebhook name={name} onChanged={props.onChanged} onClose={() => setRemoving(false)} />
+      )}
       {failingSince && (
         <Note tone="bad">
           {text.failingHint} <code>{lastError}</code>

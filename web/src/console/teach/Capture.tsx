@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react'
+import { messageOf } from '../../api/errors.ts'
 import { hasFullImage } from '../../api/images.ts'
 import { inPageWords } from '../../problems/pageWords.ts'
 import { useLatest } from '../../ui/hooks.ts'
@@ -67,7 +68,7 @@ export function Capture({ camera, bad, onImage, onProblem, expectImages }: Props
       }
     }
     void collect()
-      .catch((error: Error) => onProblem(error.message))
+      .catch((error: Error) => onProblem(messageOf(error)))
       .finally(() => {
         if (!cancelled) setWanted(0)
       })

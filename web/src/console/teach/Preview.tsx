@@ -1,12 +1,12 @@
 import { useEffect, useMemo, useRef, useState, type RefObject } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { fetchBlob } from '../../api/http.ts'
 import { NodeText } from '../../problems/NodeText.tsx'
 import { ProblemText } from '../../problems/ProblemText.tsx'
 import type { Size } from '../../viewer/geometry.ts'
 import type { Box, Point, ScreenedImage } from '../../wire.gen.ts'
 import { pictureOf } from '../products/try/api.ts'
 import { decodeImage } from '../products/try/formats.ts'
-import { fetchImage } from '../products/try/Stage.tsx'
 import { useAnswer } from '../products/try/useAnswer.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -24,7 +24,7 @@ function usePicture({ image }: Sample, width: number, canvas: RefObject<HTMLCanv
   }, [])
   const load = async (signal: AbortSignal) => {
     const source = pictureOf(image, width)
-    if (typeof source === 'string') return decodeImage(await fetchImage(source, signal))
+    if (typeof source === 'string') return decodeImage(await fetchBlob(source, signal))
     return decodeImage(source, { resizeWidth: width, resizeQuality: 'high' })
   }
   const { value, pending } = useAnswer(useMemo(() => (isSeen ? load : undefined), [image, isSeen]))

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'react'
+import { messageOf } from '../../api/errors.ts'
 import { gateErrorOf } from '../../api/http.ts'
 import { call, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -116,7 +117,7 @@ function Form({ name, user, isTaken, station, rendered, onCreated }: Props) {
     teaching.close()
     const steps = [assign(), teaching.removeUnlearned(), removeAttempts(name, operator)]
     return (await Promise.allSettled(steps)).flatMap((it) =>
-      it.status === 'rejected' ? (it.reason as Error).message : [],
+      it.status === 'rejected' ? messageOf(it.reason) : [],
     )
   }
   // The gate objects to each bad image that passes. The form has shown the misses, so creating the product accepts them.

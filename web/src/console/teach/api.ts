@@ -1,4 +1,5 @@
 // The node's API for teaching a product. Names and meaning: proto/assay/v1/collections.proto.
+import { fetchBlob } from '../../api/http.ts'
 import { apiURL, call, type Query } from '../../api/routes.ts'
 import type { Result, TeachCollectionRequest } from '../../wire.gen.ts'
 import { setJob, stationQuery } from '../stations/api.ts'
@@ -50,9 +51,7 @@ export async function listFrames(filter: Query<'GET /v1/results'>): Promise<Resu
 }
 
 export async function fetchFile(url: string, name: string): Promise<File> {
-  const response = await fetch(url)
-  if (!response.ok) throw new Error(`${name}: HTTP ${response.status}`)
-  const blob = await response.blob()
+  const blob = await fetchBlob(url)
   return new File([blob], name, { type: blob.type })
 }
 

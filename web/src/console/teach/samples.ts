@@ -1,12 +1,12 @@
 // The images of a product as teaching shows them.
 import { useMemo } from 'react'
+import { fetchBlob } from '../../api/http.ts'
 import { apiURL } from '../../api/routes.ts'
 import type { Size } from '../../viewer/geometry.ts'
 import type { Box, Result, TestItem } from '../../wire.gen.ts'
 import type { StripImage, TestImage } from '../products/try/api.ts'
 import type { Label } from '../products/try/folders.ts'
 import { decodeImage } from '../products/try/formats.ts'
-import { fetchImage } from '../products/try/Stage.tsx'
 import { useAnswer } from '../products/try/useAnswer.ts'
 import { fetchFile } from './api.ts'
 
@@ -33,7 +33,7 @@ async function readSize({ id, image, item }: Sample): Promise<Size> {
   const file =
     'file' in image
       ? image.file
-      : await fetchImage(apiURL('/v1/testsets/{name}/items/{id}/image', { path }))
+      : await fetchBlob(apiURL('/v1/testsets/{name}/items/{id}/image', { path }))
   const bitmap = await decodeImage(file)
   const { width, height } = bitmap
   bitmap.close()

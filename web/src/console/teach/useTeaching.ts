@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'react'
+import { messageOf } from '../../api/errors.ts'
 import { call } from '../../api/routes.ts'
 import { ownerOf } from '../../auth/api.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
@@ -150,7 +151,7 @@ export function useTeaching(options: Options) {
     call('POST /v1/products/{name}/cancel', {
       path: { name: model },
       body: { job: job?.id },
-    }).catch((error: Error) => setProblem(error.message))
+    }).catch((error: Error) => setProblem(messageOf(error)))
   }
 
   const key = keyOf(samples)

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react'
+import { messageOf } from '../../api/errors.ts'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import { formatModels, languageTag } from '../../i18n/index.ts'
@@ -35,7 +36,7 @@ function useScores(recipe: string, last: string, draft: string | undefined, evid
     void readScores(recipe, last, draft)
       .then(
         (report) => ({ report, error: undefined }),
-        (error: Error) => ({ error: error.message }),
+        (error: Error) => ({ error: messageOf(error) }),
       )
       .then((next) => cancelled || setState((was) => ({ ...was, ...next })))
     return () => {

@@ -86,6 +86,7 @@ export const reasons = {
   MODEL_OUTPUT: 'A model or check gave an invalid or incomplete result. Notify an engineer.',
   UNKNOWN_CLASS:
     'The model found a class for which the product has no rule. Add a rule for the class.',
+  NO_RECIPE: 'The station had no product. Set one, and inspect the part again.',
   UNKNOWN_RECIPE: 'The station was not set up for this product. Select a product that exists.',
   CHANGEOVER:
     'The station may have had another product when the image was taken. Check its product, and inspect the part again.',

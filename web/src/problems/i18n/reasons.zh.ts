@@ -58,6 +58,7 @@ export const reasons: typeof en = {
   IMAGE_TOO_LARGE: '图像超过了节点允许的大小。请缩小相机图像，或通知管理员。',
   MODEL_OUTPUT: '模型或检查项的结果无效或不完整。请通知工程师。',
   UNKNOWN_CLASS: '模型发现了产品中没有规则的类别。请为该类别添加规则。',
+  NO_RECIPE: '工位当时未设置产品。请先设置产品，再重新检测此工件。',
   UNKNOWN_RECIPE: '工位尚未针对此产品设置。请选择已有的产品。',
   CHANGEOVER: '拍摄时工位可能设为其他产品。请核对产品后重新检测。',
   ARMING: 'PLC 的请求与图像不对应。请检查触发，然后重新检测。',

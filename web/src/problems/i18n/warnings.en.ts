@@ -220,6 +220,14 @@ export const warnings = {
     `The camera ${p.camera} sets its own brightness, so ${p.recipe} may pass a bad part. Give the product an exposure time and a gain.`,
   CAMERA_OTHER_RECIPE: (p: Params) =>
     `The camera ${p.camera} inspects ${p.used}, but the last job order named ${p.ordered}. Correct the job order.`,
+  CAMERA_FIELD_DROPPED: (p: Params) =>
+    `The camera ${p.camera} sends a faulty field, which is not recorded. Its verdicts are not affected. The camera’s log names the field.`,
+  NAME_TOO_SIMILAR: (p: Params) =>
+    `The name “${p.name}” is in use, and the new one could be taken for it. Choose another name.`,
+  CONSUMER_NAME_TAKEN: (p: Params) =>
+    `A consumer is called “${p.name}” already. Choose another name.`,
+  WEBHOOK_URL:
+    'Write the address like https://mes.plant/assay, without a user name, ? or #. Add an address with a token through the settings.',
   CAMERA_FILLS_DISK: (p: Params) =>
     `The camera ${p.camera} has no trigger, so each of its images counts as a part. At ${p.rate} images a second it stores ${p.per_hour} an hour, which would fill the disk within a day. Give the camera a trigger on its station’s page, teach the product a belt, or lower the image rate.`,
   CAMERA_SENDS_OLD_IMAGES: (p: Params) =>

@@ -180,6 +180,12 @@ export const warnings: typeof en = {
     `相机 ${p.camera} 会自动调节亮度，${p.recipe} 可能放行不良品。请在产品中设置曝光时间和增益。`,
   CAMERA_OTHER_RECIPE: (p) =>
     `相机 ${p.camera} 正在检测 ${p.used}，但最近的作业指定的是 ${p.ordered}。请更正作业。`,
+  CAMERA_FIELD_DROPPED: (p) =>
+    `相机 ${p.camera} 发送了无效的自定义字段，该字段未被记录。判定结果不受影响。相机的日志中写明了该字段。`,
+  NAME_TOO_SIMILAR: (p) => `名称“${p.name}”已被使用，新名称容易与其混淆。请选择其他名称。`,
+  CONSUMER_NAME_TAKEN: (p) => `已有名为“${p.name}”的接收方。请选择其他名称。`,
+  WEBHOOK_URL:
+    '请按 https://mes.plant/assay 的形式填写地址，不要包含用户名、问号或井号。带令牌的地址请通过设置添加。',
   CAMERA_FILLS_DISK: (p) =>
     `相机 ${p.camera} 没有触发，因此它的每张图像都算作一个零件。按每秒 ${p.rate} 张计算，每小时存储 ${p.per_hour}，一天之内就会写满磁盘。请在工位页面为该相机设置触发、为产品示教传送带，或降低拍摄频率。`,
   CAMERA_SENDS_OLD_IMAGES: (p) =>

@@ -1,5 +1,6 @@
 // Gives a camera the settings of the recipe that is being edited, and fetches images taken with them.
 import { useEffect, useState } from 'react'
+import { messageOf } from '../../../api/errors.ts'
 import { hasFullImage } from '../../../api/images.ts'
 import { call } from '../../../api/routes.ts'
 import type { Camera } from '../../cameras/index.ts'
@@ -43,7 +44,7 @@ export function useCameraTrial(path: Camera['path'], cameraSettings: string): st
     const renew = () =>
       void send({ cameraSettings, duration: leaseTTL }).then(
         () => setError(''),
-        (failure: Error) => setError(failure.message),
+        (failure: Error) => setError(messageOf(failure)),
       )
     const first = setTimeout(renew, typingPause)
     const later = setInterval(renew, renewalInterval)

@@ -1,9 +1,9 @@
 // How an image becomes a template, and how a product begins with that template.
+import { fetchBlob } from '../../../api/http.ts'
 import { apiURL, call } from '../../../api/routes.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import type { Template, TestImage } from '../try/api.ts'
 import { toTemplateFile } from '../try/formats.ts'
-import { fetchImage } from '../try/Stage.tsx'
 import type { Edit } from './edits.ts'
 import { askFirstRecipe } from './firstRecipe.ts'
 import { texts } from './i18n/index.ts'
@@ -20,7 +20,7 @@ export async function readTemplate(key: string, image: TestImage): Promise<[Temp
   const blob =
     'file' in image
       ? image.file
-      : await fetchImage(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
+      : await fetchBlob(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
   const file = await toTemplateFile(key, blob)
   const size = await createImageBitmap(file).catch(() => undefined)
   const language = document.documentElement.lang.startsWith('zh') ? 'zh' : 'en'

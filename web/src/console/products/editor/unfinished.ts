@@ -1,6 +1,7 @@
 // Keeps a product that is not created yet on the node, so that a reload, another tab and a colleague can go on with it.
 // Names and meaning: proto/assay/v1/unfinished.proto.
 import { useEffect } from 'react'
+import { messageOf } from '../../../api/errors.ts'
 import { RefusedError, staleStatus } from '../../../api/http.ts'
 import { call, longCall } from '../../../api/routes.ts'
 import type { UnfinishedProduct } from '../../../wire.gen.ts'
@@ -117,7 +118,7 @@ export async function sendEdits(owner: Owner, overwrites = false): Promise<void>
     }
   } catch (error) {
     const isConflict = error instanceof RefusedError && error.status === staleStatus
-    const failure = { message: (error as Error).message, isConflict }
+    const failure = { message: messageOf(error), isConflict }
     if (historyOf(key)?.present) store(key, { ...historyOf(key)!, failure })
   }
   sending.delete(key)

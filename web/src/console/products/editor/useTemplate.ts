@@ -1,10 +1,10 @@
 import { useMemo, useState } from 'react'
+import { fetchBlob } from '../../../api/http.ts'
 import { apiURL } from '../../../api/routes.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import type { Calibration, Optics } from '../../../wire.gen.ts'
 import { useResource } from '../../ui/useResource.ts'
 import type { Template } from '../try/api.ts'
-import { fetchImage } from '../try/Stage.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import { isLocator, isNumbers, keyOf, keysAt, listAt, textAt, type Recipe } from './recipe.ts'
 
@@ -65,7 +65,7 @@ export function useTemplate(recipe: Recipe, templates: Template[]) {
   const load = async (signal: AbortSignal) => {
     const { name, sha256 = '', file: added } = template!
     const url = () => apiURL('/v1/templates/{sha256}', { path: { sha256 } })
-    const file = added ?? new File([await fetchImage(url(), signal)], name)
+    const file = added ?? new File([await fetchBlob(url(), signal)], name)
     return { image: { file }, bitmap: await createImageBitmap(file) }
   }
   const answer = useAnswer(useMemo(() => template && load, [template?.file, template?.sha256]))

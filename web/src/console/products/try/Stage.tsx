@@ -2,6 +2,7 @@
 import { Maximize, ZoomIn, ZoomOut } from 'lucide-react'
 import { useLayoutEffect, useMemo, useRef, useState, type KeyboardEvent } from 'react'
 import type { PointerEventHandler, ReactNode } from 'react'
+import { fetchBlob } from '../../../api/http.ts'
 import { constrain, fitImage, imageToPane, zoomAt } from '../../../viewer/geometry.ts'
 import type { Point, Size, Transform } from '../../../viewer/geometry.ts'
 import { arrangeLabels } from '../../../viewer/labels.ts'
@@ -29,16 +30,10 @@ export const arrows: Record<string, Point | undefined> = {
   ArrowDown: { x: 0, y: 1 },
 }
 
-export async function fetchImage(url: string, signal?: AbortSignal): Promise<Blob> {
-  const response = await fetch(url, { signal })
-  if (!response.ok) throw new Error(`HTTP ${response.status}`)
-  return response.blob()
-}
-
 /** Decodes a file or what a URL gives. The page's policy lets no img element show a file. */
 export function useBitmap(source?: Blob | string) {
   const load = async (signal: AbortSignal) =>
-    decodeImage(typeof source === 'string' ? await fetchImage(source, signal) : source!)
+    decodeImage(typeof source === 'string' ? await fetchBlob(source, signal) : source!)
   const answer = useAnswer(useMemo(() => (source ? load : undefined), [source]))
   return answer.pending ? { ...answer, value: undefined } : answer
 }

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react'
+import { messageOf } from '../../../api/errors.ts'
 
 export interface Answer<T> {
   /** The latest answer. While pending, it is that of an earlier question. */
@@ -21,7 +22,7 @@ export function useAnswer<T>(ask?: (signal: AbortSignal) => Promise<T>, delay = 
     const timer = setTimeout(async () => {
       const answer = await ask(abort.signal).then(
         (value) => ({ value }),
-        (error: Error) => ({ error: error.message }),
+        (error: Error) => ({ error: messageOf(error) }),
       )
       if (!abort.signal.aborted) setLast({ to: ask, ...answer })
     }, delay)

@@ -17,6 +17,8 @@ export const en = {
     noCamera: 'No camera',
     backlog: 'Inspecting files',
     notReady: 'Not ready',
+    noProduct: 'No product',
+    retired: 'Retired',
   },
   noCamera: 'No camera is connected, so no part passes.',
   causes: byValue({
@@ -62,12 +64,19 @@ export const en = {
     startsInSetup:
       'It starts in setup mode. You can aim its cameras and create a product before any part counts.',
   },
-  remove: {
-    title: (name: string) => `Remove ${name}?`,
-    action: 'Remove station',
+  retire: {
+    title: (name: string) => `Retire ${name}?`,
+    action: 'Retire station',
     effect:
-      'Only a station that has never inspected a part can be removed. ' +
-      'If a camera still uses its name, it comes back, in production.',
+      'The station leaves the list, and its job order and its alarms end. Its results stay, and its defects and holds still stop their parts. ' +
+      'If an image arrives under its name, it comes back, in production.',
+    inUse: 'Remove the station’s cameras and its PLC connection first.',
+    list: 'Retired stations',
+    when: 'Retired',
+    findings:
+      'This station is retired. Its defects and holds stop their parts until a person decides them, or until a repaired part passes as the same product at another station.',
+    results: 'Show its results',
+    undo: 'Use again',
   },
   setup: {
     title: (name: string) => `Switch ${name} to setup mode?`,

@@ -16,6 +16,8 @@ export const zh: typeof en = {
     noCamera: '无相机',
     backlog: '正在检测文件',
     notReady: '未就绪',
+    noProduct: '无产品',
+    retired: '已停用',
   },
   noCamera: '没有相机连接，因此不放行任何工件。',
   causes: {
@@ -55,11 +57,19 @@ export const zh: typeof en = {
     stationHint: '例如 final-check。PLC 和 MES 都使用这两个名称。',
     startsInSetup: '新工位处于调试模式。您可以先调整相机、示教产品，期间不统计任何工件。',
   },
-  remove: {
-    title: (name) => `删除 ${name}？`,
-    action: '删除工位',
+  retire: {
+    title: (name) => `停用 ${name}？`,
+    action: '停用工位',
     effect:
-      '只能删除从未检测过工件的工位。如果仍有相机使用该名称，工位会重新出现，并处于生产模式。',
+      '工位将从列表中移除，其作业和报警随之结束。检测结果仍会保留，其缺陷和扣留仍会阻止相应工件放行。' +
+      '如果有图像以该名称送达，工位会重新出现，并处于生产模式。',
+    inUse: '请先删除该工位的相机和 PLC 连接。',
+    list: '已停用的工位',
+    when: '停用时间',
+    findings:
+      '此工位已停用。其缺陷和扣留仍会阻止相应工件放行，直到有人作出判定，或返修后的工件在其他工位按同一产品检测合格。',
+    results: '查看其检测结果',
+    undo: '重新启用',
   },
   setup: {
     title: (name) => `将 ${name} 切换到调试模式？`,

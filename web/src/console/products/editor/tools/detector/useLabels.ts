@@ -1,5 +1,6 @@
 // The boxes of the collection's images: those that are confirmed, those that a person is editing, and the proposals.
 import { useMemo, useState } from 'react'
+import { fetchBlob } from '../../../../../api/http.ts'
 import { foundScore } from '../../../../../viewer/detectedParts.ts'
 import type { Size } from '../../../../../viewer/geometry.ts'
 import type { UpdateTestItemsRequest } from '../../../../../wire.gen.ts'
@@ -8,7 +9,6 @@ import { updateItems } from '../../../../collection/items.ts'
 import { unconfirmed } from '../../../../collection/unconfirmed.ts'
 import { tryImage, type StripImage } from '../../../try/api.ts'
 import { decodeImage } from '../../../try/formats.ts'
-import { fetchImage } from '../../../try/Stage.tsx'
 import { maxViewWidth, sourceOf } from '../../../try/TryResult.tsx'
 import { useAnswer } from '../../../try/useAnswer.ts'
 import { useEditing, type Editing } from '../../context.ts'
@@ -121,7 +121,7 @@ export function usePicture(image?: StripImage) {
   const { recipe, template } = useEditing()
   const load = async (signal: AbortSignal) => {
     const source = sourceOf(image!)
-    const blob = typeof source === 'string' ? await fetchImage(source, signal) : source
+    const blob = typeof source === 'string' ? await fetchBlob(source, signal) : source
     return decodeImage(blob)
   }
   const { value: bitmap, pending, error } = useAnswer(useMemo(() => image && load, [image]))

@@ -1,12 +1,13 @@
 // Cuts a region out of an image in the browser. Only a located part needs the node, which finds its pose.
 import { useEffect, useMemo, useRef, useState } from 'react'
+import { messageOf } from '../../../../../api/errors.ts'
+import { fetchBlob } from '../../../../../api/http.ts'
 import { identity } from '../../../../../viewer/pose.ts'
 import type { Box } from '../../../../../wire.gen.ts'
 import { useTexts } from '../../../../ui/useTexts.ts'
 import { tryImage, type StripImage } from '../../../try/api.ts'
 import { decodeImage } from '../../../try/formats.ts'
 import { poseOf } from '../../../try/Sketch.tsx'
-import { fetchImage } from '../../../try/Stage.tsx'
 import { maxViewWidth, sourceOf } from '../../../try/TryResult.tsx'
 import { useEditing, type Editing } from '../../context.ts'
 import { factsOf, textAt } from '../../recipe.ts'
@@ -51,7 +52,7 @@ async function locate({ recipe, edit, template }: Editing, { image, region }: Ex
 
 async function loadImage(editing: Editing, example: Example) {
   const source = sourceOf(example.image)
-  const bitmap = await decodeImage(typeof source === 'string' ? await fetchImage(source) : source)
+  const bitmap = await decodeImage(typeof source === 'string' ? await fetchBlob(source) : source)
   const isFixed = ['', 'none'].includes(textAt(editing.recipe, ['reference', 'align']))
   const { crop, object } = example.region
   if (!isFixed && crop && !object) return { bitmap, ...(await locate(editing, example)) }
@@ -114,6 +115,6 @@ export function Crop({ example, cut }: { example: Example; cut: ReturnType<typeo
     observer.observe(canvas)
     return () => observer.disconnect()
   }, [])
-  if (error) return <i title={error.message}>{text.noCrop}</i>
+  if (error) return <i title={messageOf(error)}>{text.noCrop}</i>
   return <canvas ref={ref} width={1} height={1} />
 }
