@@ -3,7 +3,8 @@
 # build/bench, and exits with 1 if a guard is broken. The machine must be idle. See bench-common.sh for BENCH_BEFORE.
 #
 #   CASES=call,check/colour-area   only these cases; CASES=guards runs those that have a guard
-#   BENCH_SIZES=1.3MP,12MP         other sizes of image
+#   BENCH_SIZES=12MP,1920x1200     other sizes of image
+#   BENCH_PHOTO=FILE               another photo
 #   BENCH_QUICK=1                  one round of each case: that it works, not how fast it is
 #   BENCH_OUT=benchmarks/results   where a run that is to be committed goes
 #   INSPECTION_DATA=DIR            has teach/fryum and teach/screw; default: ../shared/data
@@ -15,6 +16,7 @@ export BENCH_MOSEC=none BENCH_BEFORE=${BENCH_BEFORE:-$guarded}
 
 go build -ldflags -w -o build/bench/ ./cmd/assay
 scripts/fine.sh --optional build/bench/fine
+scripts/setup.sh codes
 scripts/text-model.sh
 export BENCH_BACKBONE=$PWD/build/bench/fine/dinov2-small.onnx
 
@@ -32,6 +34,6 @@ IFS=, read -ra cases <<<"${CASES:-}"
 IFS=, read -ra sizes <<<"${BENCH_SIZES:-}"
 out=${BENCH_OUT:-build/bench}
 mkdir -p "$out"
-"$(scripts/venv.sh numpy opencv-python-headless onnx onnxruntime grpcio protobuf)" -B benchmarks/features/run.py \
+"$(scripts/venv.sh numpy opencv-python-headless onnx onnxruntime grpcio protobuf zxing-cpp)" -B benchmarks/features/run.py \
   --assayd build/bench/assayd --before "$before" "${flags[@]}" ${BENCH_QUICK:+--quick} \
   --cases "${cases[@]}" --sizes "${sizes[@]}" | tee "$out/$(date -u +%F)-features${CASES:+-some}.txt"

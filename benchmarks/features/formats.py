@@ -25,6 +25,7 @@ FILES: dict[str, Callable[[Image], bytes]] = {
     "jpeg-grey": lambda image: encode(".jpg", grey(image), *QUALITY),
     "jpeg-progressive": lambda image: encode(".jpg", image, *QUALITY, cv2.IMWRITE_JPEG_PROGRESSIVE, 1),
     "png": lambda image: encode(".png", image),
+    "png-grey": lambda image: encode(".png", grey(image)),
     "png-alpha": lambda image: encode(".png", cv2.cvtColor(image, cv2.COLOR_BGR2BGRA)),
     "bmp": lambda image: encode(".bmp", image),
     "bmp-grey": lambda image: encode(".bmp", grey(image)),
@@ -33,18 +34,28 @@ FILES: dict[str, Callable[[Image], bytes]] = {
     "tiff-grey": lambda image: encode(".tif", grey(image), *UNCOMPRESSED),
     "tiff-lzw": lambda image: encode(".tif", image, cv2.IMWRITE_TIFF_COMPRESSION, 5),
     "tiff-deflate": lambda image: encode(".tif", image, cv2.IMWRITE_TIFF_COMPRESSION, 8),
+    "tiff-packbits": lambda image: encode(".tif", image, cv2.IMWRITE_TIFF_COMPRESSION, 32773),
+    "tiff-4-channels": lambda image: encode(".tif", cv2.cvtColor(image, cv2.COLOR_BGR2BGRA), *UNCOMPRESSED),
+    "pgm": lambda image: encode(".pgm", grey(image)),
     "ppm": lambda image: encode(".ppm", image),
 }
 
 # These files have samples from 0 to 4095, which only `assay stream --levels` converts.
 DEEP_FILES: dict[str, Callable[[Image], bytes]] = {
     "tiff-12-bit": lambda image: encode(".tif", grey(image) * np.uint16(16), *UNCOMPRESSED),
+    "tiff-12-bit-lzw": lambda image: encode(".tif", grey(image) * np.uint16(16), cv2.IMWRITE_TIFF_COMPRESSION, 5),
+    "tiff-12-bit-colour": lambda image: encode(".tif", image * np.uint16(16), *UNCOMPRESSED),
     "tiff-float": lambda image: encode(".tif", grey(image) * np.float32(16), *UNCOMPRESSED),
     "png-12-bit": lambda image: encode(".png", grey(image) * np.uint16(16)),
     "pgm-12-bit": lambda image: encode(".pgm", grey(image) * np.uint16(16)),
 }
 
-RAW: dict[str, Callable[[Image], Image]] = {"Mono8": grey, "BayerRG8": scenes.mosaic, "BGR8": lambda image: image}
+RAW: dict[str, Callable[[Image], Image]] = {
+    "Mono8": grey,
+    "BayerRG8": scenes.mosaic,
+    "BGR8": lambda image: image,
+    "RGB8": lambda image: cv2.cvtColor(image, cv2.COLOR_BGR2RGB),
+}
 
 
 def plain(file: bytes) -> object:

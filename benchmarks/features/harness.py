@@ -14,7 +14,7 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
-from typing import Any, Callable, Iterable
+from typing import Any, Callable, Iterable, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "scripts"), str(ROOT / "clients/python")]
@@ -47,6 +47,7 @@ class Case:
     baseline_operations: int = 1  # how often the baseline is needed for one operation
     counts_node: bool = True  # False if only the client is of interest
     compares_result: bool = False  # the programs must record the same verdict, values and checksum
+    verdict: str = "PASS"  # what they must both record, if results are compared
     is_new: bool = False  # the earlier commit lacks the feature
 
 
@@ -176,12 +177,23 @@ class Node(ChildNode):
         self.wait_until(is_quiet)
 
     def recorded(self) -> dict[str, object]:
-        """Returns the verdict, the image's checksum and the measured values of the latest frame."""
+        """Returns the checksum of the latest frame's image, and its verdicts, values, boxes and codes."""
         result = json.loads(self.call(f"/v1/results/{self.result_id}"))["result"]
         judgement = result["judgements"][0]
-        regions = judgement.get("regions", [])
-        values = {f"{r['name']} {v['name']}": v.get("number") for r in regions for v in r.get("values", [])}
-        return {"verdict": judgement["verdict"], "checksum": result["image"]["xxh128"], **values}
+        findings = {key: judgement.get(key) for key in ("verdict", "defects", "regions", "codes", "imageStats")}
+        return {"checksum": result["image"]["xxh128"], **dict(leaves("", findings))}
+
+
+def leaves(path: str, value: Any) -> Iterator[tuple[str, object]]:
+    """Flattens JSON, and leaves out explanations, whose wording may change."""
+    if isinstance(value, dict):
+        for key in value.keys() - {"cause", "detail", "warning", "model"}:
+            yield from leaves(f"{path}/{key}", value[key])
+    elif isinstance(value, list):
+        for index, entry in enumerate(value):
+            yield from leaves(f"{path}/{entry['name'] if path.endswith('/values') else index}", entry)
+    else:
+        yield path, value
 
 
 def time_round(case: Case, node: Node) -> float:
@@ -207,8 +219,11 @@ def measure(case: Case, nodes: list[Node], max_rounds: int) -> list[float]:
                 times[node].append(milliseconds)
     if case.compares_result:
         now, before = nodes[0].recorded(), nodes[-1].recorded()
-        if not before.items() <= now.items():  # A check may report further values.
-            raise RuntimeError(f"the result is {now}, and was {before}")
+        # A check may report further values, so only those of the earlier commit count.
+        if changes := [f"{key} was {old}, is {now.get(key)}" for key, old in before.items() if now.get(key) != old]:
+            raise RuntimeError(f"the result has changed: {'; '.join(changes[:20])}")
+        if now["/verdict"] != f"VERDICT_{case.verdict}":
+            raise RuntimeError(f"the verdict is not {case.verdict}, so the case times another path: {now}")
     return [statistics.median(times[node]) for node in nodes]
 
 

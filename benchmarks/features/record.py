@@ -28,6 +28,11 @@ READS = {
     "products": "products",
     "stations": "stations",
     "audit": "audit",
+    "alarms": "alarms",
+    "last-part": "stations/last-part?line=line-1&station=s",
+    "last-frames": "stations/frames?line=line-1&station=s",
+    "line-events": "line-events?line=line-1",
+    "lost-parts": "lost-parts?line=line-1",
 }
 
 # Each summary names the table over which its baseline makes one pass.
@@ -35,6 +40,8 @@ SUMMARIES = {
     "stats": ("stats?period=day", "results"),
     "stats-by-class": ("stats?period=day&by=class", "defects"),
     "stats-by-location": ("stats?period=day&by=location&recipe=r", "defects"),
+    "defect-change": ("defect-change?line=line-1&station=s&recipe=r", "defects"),
+    "alarm-suggestions": ("alarms/suggestions?line=line-1&station=s", "parts"),
     "lot": ("lot?line=line-1&lot=L1", "parts"),
     "lot-values": ("characteristics?recipe=r", "values"),
     "line-values": ("characteristics?line=line-1", "values"),
@@ -112,6 +119,8 @@ def cases(size: str) -> Iterator[Case]:
             export = case(f"{table}-{kind}", path, functools.partial(write_rows, table), 1)
             export.is_new = kind == "xlsx"
             yield export
+
+    yield case("audit-export", "audit/export", None, 3)
 
     def back_up(node: Node) -> None:
         node.run([*node.command, "backup", node.home / "backup.tar.zst"])

@@ -104,7 +104,7 @@ def main() -> None:
     parser.add_argument("--before", help="an earlier assayd, with its assay beside it")
     parser.add_argument("--before-client", type=pathlib.Path, help="the folder clients/python of that commit")
     parser.add_argument("--cases", nargs="*", default=[], help="such as call, check/colour-area or '*/20MP'")
-    parser.add_argument("--sizes", nargs="*", choices=scenes.SIZES, help="replace the sizes of the images")
+    parser.add_argument("--sizes", nargs="*", type=scenes.add_size, help="other sizes: 12MP, 1920x1200")
     parser.add_argument("--judge", action="store_true", help="the guards apply to the earlier assayd")
     parser.add_argument("--quick", action="store_true", help="one round of each case, to show that it runs")
     args = parser.parse_args()

@@ -19,6 +19,15 @@ SIZES = {"0.3MP": (640, 480), "1.3MP": (1280, 1024), "5MP": (2448, 2048), "12MP"
 DISC_ROWS, DISC_COLUMNS = 5, 8
 
 cv2.setNumThreads(1)
+cv2.utils.logging.setLogLevel(cv2.utils.logging.LOG_LEVEL_ERROR)
+
+
+def add_size(name: str) -> str:
+    """Accepts the name of a size, or a width and a height as in 1920x1200."""
+    if name not in SIZES:
+        width, height = map(int, name.split("x"))
+        SIZES[name] = width, height
+    return name
 
 
 def photo_files(folder: str) -> list[pathlib.Path]:
@@ -37,8 +46,12 @@ def noisy(image: Image, seed: int = 0) -> Image:
 
 
 @functools.cache
-def photo(size: str, product: str = "fryum") -> Image:
-    return noisy(cv2.resize(cv2.imread(str(photo_files(f"{product}/train/good")[0])), SIZES[size]))
+def photo(size: str, product: str = "") -> Image:
+    """Returns a product's first good photo. Without a product, BENCH_PHOTO may name another file."""
+    file = not product and os.environ.get("BENCH_PHOTO") or photo_files(f"{product or 'fryum'}/train/good")[0]
+    if (image := cv2.imread(str(file))) is None:
+        raise RuntimeError(f"{file} is no image: give BENCH_PHOTO the path of a JPEG or a PNG")
+    return noisy(cv2.resize(image, SIZES[size]))
 
 
 def disc_radius(size: str) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import pathlib
 import shutil
@@ -50,6 +51,27 @@ def cases(size: str) -> Iterator[Case]:
 
     yield Case("product", teach, one_pass, install, rounds=1, baseline_operations=int(count))
     yield Case("frame", lambda node: node.post("part", files[-1].read_bytes()), one_pass, install, teach)
+
+    def judge(node: Node) -> None:
+        teach(node)
+        image = cv2.imread(str(files[-1]))
+        cv2.circle(image, (image.shape[1] // 2, image.shape[0] // 2), image.shape[0] // 30, (20, 20, 90), -1)
+        node.post("part", scenes.encode(".jpg", image))
+
+    def look(name: str, route: str) -> Case:
+        return Case(name, lambda node: node.call(f"/v1/results/{node.result_id}/{route}"), None, install, judge, 1)
+
+    yield look("heatmap", "heatmap")
+    yield look("nearest-good-image", "taught")
+
+    def export(node: Node) -> None:
+        (node.home / "part.zip").unlink(missing_ok=True)
+        node.assay("products", "export", "part", "--out", node.home / "part.zip")
+
+    def checksum() -> object:
+        return hashlib.sha256((files[0].parents[1] / "part.zip").read_bytes()).digest()
+
+    yield Case("export", export, checksum, install, teach, rounds=1)
 
 
 GROUPS = [Group("teach", ("20", "200x5MP"), cases, settings=())]
