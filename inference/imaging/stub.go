@@ -5,6 +5,7 @@ package imaging
 import (
 	"fmt"
 	"image"
+	"image/draw"
 
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
@@ -45,6 +46,11 @@ func (w *Worker) DecodePart(*File, image.Rectangle, image.Point, *Image) (image.
 
 // DecodeForDisplay is a stub for builds without OpenCV. It always returns an error.
 func (w *Worker) DecodeForDisplay(inspection.Image, *Image) error { return errMissing }
+
+// EncodePaintedJPEG is a stub for builds without OpenCV. It always returns an error.
+func (w *Worker) EncodePaintedJPEG(*Image, image.Rectangle, image.Point, func(draw.Image)) ([]byte, error) {
+	return nil, errMissing
+}
 
 // EncodeJPEG is a stub for builds without OpenCV. It always returns an error.
 func (w *Worker) EncodeJPEG(*Image, image.Rectangle, image.Point) ([]byte, error) {

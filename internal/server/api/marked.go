@@ -1,18 +1,14 @@
 package api
 
 import (
-	"bytes"
 	"fmt"
 	"image"
-	"image/jpeg"
+	"image/draw"
 	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/marks"
 )
-
-// markedQuality is the JPEG quality of an image with marks. It is high, because the image is compressed a second time.
-const markedQuality = 92
 
 // handleMarked sends a result's image, or a crop of it, with the defects drawn in.
 func (s *ResultService) handleMarked(w http.ResponseWriter, r *http.Request) {
@@ -41,21 +37,6 @@ func (s *ResultService) renderMarked(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("result %s: %w", id, err)
 	}
-	var shown image.Rectangle
-	noteCrop := func(full image.Point) (_ image.Rectangle, size image.Point, err error) {
-		shown, size, err = crop(full)
-		return shown, size, err
-	}
-	var file bytes.Buffer
-	err = s.Viewer.WithCrop(r.Context(), from, noteCrop, func(plain []byte) error {
-		view, err := jpeg.Decode(bytes.NewReader(plain))
-		if err != nil {
-			return fmt.Errorf("read the view of result %s: %w", id, err)
-		}
-		return jpeg.Encode(&file, marks.Draw(view, shown, marks.Of(&result)), &jpeg.Options{Quality: markedQuality})
-	})
-	if err != nil {
-		return nil, err
-	}
-	return file.Bytes(), nil
+	paint := func(view draw.Image, shown image.Rectangle) { marks.Draw(view, shown, marks.Of(&result)) }
+	return s.Viewer.submit(viewJob{ctx: r.Context(), from: from, crop: crop, paint: paint})
 }

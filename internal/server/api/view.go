@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"image/draw"
 	"io"
 	"log/slog"
 	"math"
@@ -188,7 +189,9 @@ type viewJob struct {
 	from ImageSource
 	// crop selects the area to render as JPEG. If crop is nil, the whole image is rendered as PNG.
 	crop cropFunc
-	then func(jpeg []byte) error // then is an optional callback that receives the JPEG on the viewer's thread.
+	// paint, if set, draws on the view before it is encoded. The view shows the area `shown` of the image.
+	paint func(view draw.Image, shown image.Rectangle)
+	then  func(jpeg []byte) error // then is an optional callback that receives the JPEG on the viewer's thread.
 	// reply receives the outcome. The channel is buffered, so the viewer never blocks on it.
 	reply chan<- viewResult
 }

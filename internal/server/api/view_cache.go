@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"image"
+	"image/draw"
 	"io"
 	"slices"
 
@@ -37,7 +38,7 @@ func (c *imageCache) render(worker *imaging.Worker, limits imaging.Limits, j vie
 		defer func() { _ = closer.Close() }()
 		// A callback computes with the pixels, so they must not depend on what is cached.
 		if j.crop != nil && j.then == nil && entry.spent < 1 {
-			if jpeg, err := entry.renderPart(worker, limits, file, j.crop); jpeg != nil || err != nil {
+			if jpeg, err := entry.renderPart(worker, limits, file, j); jpeg != nil || err != nil {
 				return jpeg, err
 			}
 		}
@@ -65,24 +66,32 @@ func (j viewJob) file() (*imaging.File, io.Closer, error) {
 
 // renderPart returns a crop as JPEG, or nil if the whole image must be decoded for it.
 func (e *cachedImage) renderPart(
-	worker *imaging.Worker, limits imaging.Limits, file *imaging.File, crop cropFunc,
+	worker *imaging.Worker, limits imaging.Limits, file *imaging.File, j viewJob,
 ) ([]byte, error) {
 	full, ok := file.Size(limits)
 	if !ok {
 		return nil, nil
 	}
-	box, size, err := crop(full)
+	shown, size, err := j.crop(full)
 	if err != nil {
 		return nil, err
 	}
 	part := imaging.NewImage()
 	defer part.Close()
-	box, work := worker.DecodePart(file, box, size, part)
+	box, work := worker.DecodePart(file, shown, size, part)
 	if box.Empty() {
 		return nil, nil
 	}
 	e.spent += work
-	return worker.EncodeJPEG(part, box, size)
+	return worker.EncodePaintedJPEG(part, box, size, j.painter(shown))
+}
+
+// painter returns the function that draws on a view of the given area, or nil if the job draws nothing.
+func (j viewJob) painter(shown image.Rectangle) func(draw.Image) {
+	if j.paint == nil {
+		return nil
+	}
+	return func(view draw.Image) { j.paint(view, shown) }
 }
 
 func renderWhole(worker *imaging.Worker, p *imaging.Image, j viewJob) ([]byte, error) {
@@ -95,7 +104,7 @@ func renderWhole(worker *imaging.Worker, p *imaging.Image, j viewJob) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	jpeg, err := worker.EncodeJPEG(p, box, size)
+	jpeg, err := worker.EncodePaintedJPEG(p, box, size, j.painter(box))
 	if err == nil && j.then != nil {
 		err = j.then(jpeg)
 	}

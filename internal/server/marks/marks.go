@@ -62,11 +62,11 @@ func ifASCII(text string) string {
 	return text
 }
 
-// Draw returns a copy of view with the marks. The view shows the area `shown` of the frame, at any scale.
-func Draw(view image.Image, shown image.Rectangle, marks []Mark) *image.RGBA {
+// Draw draws the marks into a view, whose corner must be at 0, 0. The view shows the area `shown` of the frame, at any
+// scale.
+func Draw(view draw.Image, shown image.Rectangle, marks []Mark) {
 	size := view.Bounds().Size()
-	c := canvas{RGBA: image.NewRGBA(image.Rectangle{Max: size}), unit: 1 + max(size.X, size.Y)/pixelsPerUnit}
-	draw.Draw(c.RGBA, c.Rect, view, view.Bounds().Min, draw.Src)
+	c := canvas{view: view, bounds: view.Bounds(), unit: 1 + max(size.X, size.Y)/pixelsPerUnit}
 	toView := func(p inspection.Point) inspection.Point {
 		return inspection.Point{
 			X: (p.X - float64(shown.Min.X)) * float64(size.X) / float64(shown.Dx()),
@@ -77,7 +77,7 @@ func Draw(view image.Image, shown image.Rectangle, marks []Mark) *image.RGBA {
 		outline := m.Outline.Map(toView)
 		b := outline.Bounds()
 		box := image.Rect(int(b.X1), int(b.Y1), int(b.X2)+1, int(b.Y2)+1)
-		if !box.Overlaps(c.Rect) {
+		if !box.Overlaps(c.bounds) {
 			continue
 		}
 		colour := image.NewUniform(failColour)
@@ -87,11 +87,11 @@ func Draw(view image.Image, shown image.Rectangle, marks []Mark) *image.RGBA {
 		c.stroke(outline, colour)
 		c.label(m.Label, box.Inset(-2*c.unit), colour)
 	}
-	return c.RGBA
 }
 
 type canvas struct {
-	*image.RGBA
+	view   draw.Image
+	bounds image.Rectangle
 	unit   int               // unit is the factor by which lines and letters are enlarged.
 	labels []image.Rectangle // labels contains the areas of the labels so far.
 }
@@ -110,8 +110,8 @@ func (c *canvas) stroke(outline inspection.Polygon, colour image.Image) {
 	}
 	outline = outline.Map(func(p inspection.Point) inspection.Point {
 		return inspection.Point{
-			X: outward(p.X, (b.X1+b.X2)/2, c.Rect.Dx()),
-			Y: outward(p.Y, (b.Y1+b.Y2)/2, c.Rect.Dy()),
+			X: outward(p.X, (b.X1+b.X2)/2, c.bounds.Dx()),
+			Y: outward(p.Y, (b.Y1+b.Y2)/2, c.bounds.Dy()),
 		}
 	})
 	for i, from := range outline {
@@ -121,7 +121,7 @@ func (c *canvas) stroke(outline inspection.Polygon, colour image.Image) {
 		for step := range steps + 1 {
 			t := float64(step) / float64(steps)
 			at := image.Pt(int(math.Round(from.X+t*(to.X-from.X))), int(math.Round(from.Y+t*(to.Y-from.Y))))
-			draw.Draw(c.RGBA, image.Rectangle{Min: at, Max: at}.Inset(-c.unit), colour, image.Point{}, draw.Src)
+			draw.Draw(c.view, image.Rectangle{Min: at, Max: at}.Inset(-c.unit), colour, image.Point{}, draw.Src)
 		}
 	}
 }
@@ -137,11 +137,11 @@ func (c *canvas) label(text string, box image.Rectangle, colour image.Image) {
 	(&font.Drawer{Dst: tag, Src: image.White, Face: face, Dot: fixed.P(2, face.Ascent+1)}).DrawString(text)
 
 	size := tag.Rect.Size().Mul(c.unit)
-	left := max(0, min(box.Min.X, c.Rect.Dx()-size.X))
+	left := max(0, min(box.Min.X, c.bounds.Dx()-size.X))
 	for _, top := range []int{box.Min.Y - size.Y, box.Max.Y, max(box.Min.Y, 0)} {
 		area := image.Rect(left, top, left+size.X, top+size.Y)
-		if top >= 0 && area.Max.Y <= c.Rect.Dy() && !slices.ContainsFunc(c.labels, area.Overlaps) {
-			xdraw.NearestNeighbor.Scale(c.RGBA, area, tag, tag.Rect, draw.Src, nil)
+		if top >= 0 && area.Max.Y <= c.bounds.Dy() && !slices.ContainsFunc(c.labels, area.Overlaps) {
+			xdraw.NearestNeighbor.Scale(c.view, area, tag, tag.Rect, draw.Src, nil)
 			c.labels = append(c.labels, area)
 			return
 		}

@@ -32,14 +32,15 @@ func TestMarksFollowTheOperatorsDecisions(t *testing.T) {
 
 func TestAMarkSurroundsItsDefectInAScaledCrop(t *testing.T) {
 	box := inspection.Box{X1: 200, Y1: 300, X2: 240, Y2: 340} // at 50, 50 to 70, 70 in the view
-	got := Draw(image.NewGray(image.Rect(0, 0, 100, 100)), image.Rect(100, 200, 300, 400), []Mark{
+	got := image.NewRGBA(image.Rect(0, 0, 100, 100))
+	Draw(got, image.Rect(100, 200, 300, 400), []Mark{
 		{Outline: box.Polygon(), Label: "dent"},
 		{Outline: inspection.Box{X2: 50, Y2: 50}.Polygon(), Label: "outside the crop"},
 	})
-	black := color.RGBA{A: 255}
+	var blank color.RGBA
 	for at, want := range map[image.Point]color.RGBA{
 		{49, 60}: failColour, {70, 60}: failColour, {60, 70}: failColour, {48, 34}: failColour,
-		{50, 50}: black, {69, 69}: black, {1, 1}: black, {60, 80}: black,
+		{50, 50}: blank, {69, 69}: blank, {1, 1}: blank, {60, 80}: blank,
 	} {
 		if got.RGBAAt(at.X, at.Y) != want {
 			t.Errorf("at %v: got %v, want %v", at, got.RGBAAt(at.X, at.Y), want)
