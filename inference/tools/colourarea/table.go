@@ -17,7 +17,13 @@ type colourTable [1 << (2 * differenceBits)]brightnessRange
 const differenceBits = 9
 
 // brightnessRange includes `count` values of brightness, the first of which is `from`.
-type brightnessRange struct{ from, count uint16 }
+type brightnessRange struct {
+	count uint16
+	from  uint8
+	// aboveGreen is the brightness minus the green channel, which the differences determine too. Go would compile the
+	// maximum of the three channels to branches, which noise on a grey surface makes unpredictable.
+	aboveGreen uint8
+}
 
 func tableIndex(red, green, blue int) int {
 	const mask = 1<<differenceBits - 1
@@ -34,7 +40,7 @@ func (r colourRange) table() *colourTable {
 		end := sort.Search(256-chroma, func(i int) bool {
 			return at(i)[brightness] > r[brightness].to || at(i)[saturation] < r[saturation].from
 		})
-		byChroma[chroma] = brightnessRange{uint16(chroma + from), uint16(max(end-from, 0))}
+		byChroma[chroma] = brightnessRange{from: uint8(chroma + from), count: uint16(max(end-from, 0))}
 	}
 	t := new(colourTable)
 	// Each pair of differences belongs to one colour that has a channel of 0.
@@ -42,7 +48,9 @@ func (r colourRange) table() *colourTable {
 		for b := range 256 {
 			for _, c := range [...][3]int{{0, a, b}, {a, 0, b}, {a, b, 0}} {
 				if r[hue].contains(hsvOf(uint8(c[0]), uint8(c[1]), uint8(c[2]))[hue]) {
-					t[tableIndex(c[0], c[1], c[2])] = byChroma[max(a, b)]
+					entry := byChroma[max(a, b)]
+					entry.aboveGreen = uint8(max(a, b) - c[1])
+					t[tableIndex(c[0], c[1], c[2])] = entry
 				}
 			}
 		}
@@ -64,18 +72,30 @@ func (t *colourTable) count(counts *shadeCounts, frame *inspection.Pixels, y, x1
 		return
 	}
 	isBGR := frame.BGR
-	for ; len(row) >= 3; row = row[3:] {
-		red, green, blue := int(row[0]), int(row[1]), int(row[2])
+	for ; len(row) >= 6; row = row[6:] {
 		if isBGR {
-			red, blue = blue, red
+			t.add(&counts[0], row[2], row[1], row[0])
+			t.add(&counts[1], row[5], row[4], row[3])
+		} else {
+			t.add(&counts[0], row[0], row[1], row[2])
+			t.add(&counts[1], row[3], row[4], row[5])
 		}
-		top := max(red, green, blue)
-		counts[len(row)&1][uint8(top)] += t[tableIndex(red, green, blue)].has(top)
+	}
+	if len(row) > 0 {
+		red, green, blue := frame.RGB(x2-1, y)
+		t.add(&counts[0], red, green, blue)
 	}
 }
 
+// add counts one pixel if its colour is in the range.
+func (t *colourTable) add(counts *[math.MaxUint8 + 1]uint32, red, green, blue uint8) {
+	entry := &t[tableIndex(int(red), int(green), int(blue))]
+	top := green + entry.aboveGreen
+	counts[top] += entry.has(int(top))
+}
+
 // has returns 1 or 0, so that counting needs no branch, which a noisy image would make unpredictable.
-func (r brightnessRange) has(value int) (one uint32) {
+func (r *brightnessRange) has(value int) (one uint32) {
 	if uint(value-int(r.from)) < uint(r.count) {
 		one = 1
 	}

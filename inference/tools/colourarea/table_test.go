@@ -29,15 +29,19 @@ func TestTableAgreesWithTheRange(t *testing.T) {
 	for _, r := range exactRanges {
 		tables = append(tables, r.table())
 	}
+	var counts [256]uint32
 	for i := 0; i < 1<<24; i += stride {
 		red, green, blue := i>>16, i>>8&255, i&255
 		c := hsvOf(uint8(red), uint8(green), uint8(blue))
 		for k, table := range tables {
-			if got := table[tableIndex(red, green, blue)].has(
-				max(red, green, blue),
-			); (got == 1) != exactRanges[k].contains(
-				c,
-			) {
+			var want uint32
+			if exactRanges[k].contains(c) {
+				want = 1
+			}
+			top := max(red, green, blue)
+			counts[top] = 0
+			table.add(&counts, uint8(red), uint8(green), uint8(blue))
+			if got := counts[top]; got != want {
 				t.Fatalf("%v: the table has %d for %d %d %d", exactRanges[k], got, red, green, blue)
 			}
 		}
@@ -95,18 +99,9 @@ func TestMeasureAgreesWithTestingEachPixel(t *testing.T) {
 				}
 			}
 			got := c.measure(crop, table)
-			if want := 100 * chosen / float64(
-				len(all),
-			); got.coverage != want ||
-				got.median != float64(shades.Quantile(0.5)) {
-				t.Fatalf(
-					"%v, trial %d: got %+v, want %v %% with median %d",
-					colours,
-					trial,
-					got,
-					want,
-					shades.Quantile(0.5),
-				)
+			coverage, median := 100*chosen/float64(len(all)), float64(shades.Quantile(0.5))
+			if got.coverage != coverage || got.median != median {
+				t.Fatalf("%v, trial %d: got %+v, want %v %% with median %v", colours, trial, got, coverage, median)
 			}
 		}
 	}
