@@ -264,19 +264,17 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 	if item.rowErr != nil {
 		return acq, f.itemError(item, faultyRow(item.rowErr))
 	}
-	data, info, err := readImageFile(f.path(item.file), f.maxBytes)
-	if err != nil {
-		return acq, f.itemError(item, err)
-	}
-	// If the CSV gives no capture time, use the file's modification time, so that an old file is not mistaken for a new
-	// image.
-	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
-	acq.Frame.Image, err = formats.Read(data,
+	image, info, err := readImage(f.path(item.file),
 		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes, Warn: f.warn})
+	if info != nil {
+		// If the CSV gives no capture time, use the file's modification time, so that an old file is not mistaken for a
+		// new image.
+		acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
+	}
 	if err != nil {
-		acq.Frame.Image = inspection.Image{}
 		return acq, f.itemError(item, err)
 	}
+	acq.Frame.Image = image
 	return acq, nil
 }
 

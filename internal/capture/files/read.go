@@ -54,6 +54,11 @@ func serialFromName(name string) (string, error) {
 // readImageFile reads a regular file of at most `limit` bytes. It rejects pipes, which could block. The returned
 // FileInfo describes the file that was opened, even if that file has since been renamed.
 func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
+	return readImageFileInto(file, limit, func(size int) []byte { return make([]byte, size) })
+}
+
+// readImageFileInto is like readImageFile, but gets the memory for the file from `allocate`.
+func readImageFileInto(file string, limit int64, allocate func(size int) []byte) ([]byte, fs.FileInfo, error) {
 	if info, err := os.Stat(file); err != nil {
 		return nil, nil, withoutPath(err)
 	} else if !info.Mode().IsRegular() {
@@ -71,7 +76,7 @@ func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
 	if before.Size() > limit {
 		return nil, before, tooLarge(before.Size(), limit)
 	}
-	data := make([]byte, before.Size())
+	data := allocate(int(before.Size()))
 	switch _, err := io.ReadFull(f, data); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		// Do not wrap err, because callers take io.EOF to mean that there are no more images.
