@@ -67,6 +67,7 @@ def call(name: str, size: str) -> Case:
     file = functools.cache(lambda: FILES[name](photo(size)))
     case = Case(name, lambda node: node.post("pass", file()), lambda: plain(file()), scenes.add_pass_and_fail)
     case.compares_result = True
+    case.is_new = name == "tiff-4-channels"
     return case
 
 

@@ -9,6 +9,8 @@ import io
 import json
 import shutil
 import sqlite3
+import time
+import urllib.parse
 from typing import Callable, Iterator
 
 import cv2
@@ -31,8 +33,8 @@ READS = {
     "alarms": "alarms",
     "last-part": "stations/last-part?line=line-1&station=s",
     "last-frames": "stations/frames?line=line-1&station=s",
-    "line-events": "line-events?line=line-1",
-    "lost-parts": "lost-parts?line=line-1",
+    "line-events": "line-events?line=line-1&from={start}&to={now}",
+    "lost-parts": "lost-parts?line=line-1&lot=L1&reason={reason}",
 }
 
 # Each summary names the table over which its baseline makes one pass.
@@ -40,7 +42,7 @@ SUMMARIES = {
     "stats": ("stats?period=day", "results"),
     "stats-by-class": ("stats?period=day&by=class", "defects"),
     "stats-by-location": ("stats?period=day&by=location&recipe=r", "defects"),
-    "defect-change": ("defect-change?line=line-1&station=s&recipe=r", "defects"),
+    "defect-change": ("defect-change?line=line-1&station=s&recipe=r&at={now}", "defects"),
     "alarm-suggestions": ("alarms/suggestions?line=line-1&station=s", "parts"),
     "lot": ("lot?line=line-1&lot=L1", "parts"),
     "lot-values": ("characteristics?recipe=r", "values"),
@@ -82,6 +84,10 @@ def fill(node: Node, parts: int) -> None:
     shutil.rmtree(node.home / "parts")
 
 
+def timestamp() -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+
+
 def flat_table(text: bytes) -> sqlite3.Connection:
     head, *rows = csv.reader(io.StringIO(text.decode()))
     database = sqlite3.connect(":memory:")
@@ -93,26 +99,37 @@ def flat_table(text: bytes) -> sqlite3.Connection:
 def cases(size: str) -> Iterator[Case]:
     """The baselines are floors: encoding an answer as JSON, or counting or exporting the rows of a flat table."""
     nodes: list[Node] = []
+    arguments = {"start": timestamp()}
 
     def prepare(node: Node) -> None:
         fill(node, int(size))
         nodes.append(node)
+        arguments["now"] = timestamp()
+        if "reason" not in arguments:
+            groups = json.loads(node.call("/v1/stats?by=reason&line=line-1&lot=L1"))["groups"]
+            arguments["reason"] = urllib.parse.quote(groups[0]["reason"])
+
+    def get(node: Node, path: str) -> bytes:
+        return node.call(f"/v1/{path.format(**arguments)}")
 
     def case(name: str, path: str, baseline: Callable[[], object] | None, rounds: int) -> Case:
-        return Case(name, lambda node: node.call(f"/v1/{path}"), baseline, install, prepare, rounds)
+        return Case(name, lambda node: get(node, path), baseline, install, prepare, rounds)
 
-    answer = functools.cache(lambda path: json.loads(nodes[0].call(f"/v1/{path}")))
+    answer = functools.cache(lambda path: json.loads(get(nodes[0], path)))
     rows = functools.cache(lambda table: flat_table(nodes[0].call(f"/v1/export/{table}?format=csv&recipe=r")))
+
+    def count_rows(table: str) -> object:
+        return rows(table).execute("select count(distinct c0) from t").fetchall()
 
     def write_rows(table: str) -> None:
         csv.writer(io.StringIO()).writerows(rows(table).execute("select * from t"))
 
     for name, path in READS.items():
         yield case(name, path, lambda path=path: json.dumps(answer(path)), 3)
+    # A node remembers the values that it has read, so the first poll is timed on its own.
+    yield case("lot-values-first", SUMMARIES["lot-values"][0], functools.partial(count_rows, "values"), 1)
     for name, (path, table) in SUMMARIES.items():
-        yield case(
-            name, path, lambda table=table: rows(table).execute("select count(distinct c0) from t").fetchall(), 3
-        )
+        yield case(name, path, functools.partial(count_rows, table), 3)
     for table, formats in EXPORTS.items():
         for kind in formats:
             path = f"export/{table}?format={kind}&recipe=r"
