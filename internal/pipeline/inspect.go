@@ -24,6 +24,7 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 	if job.Received.IsZero() {
 		job.Received = time.Now()
 	}
+	noteWindow(&job.Frame)
 	job.Repeated = job.Repeated && !c.repeatsOwnImage(&job)
 	c.pending.update(&job.Frame, job.Received, true)
 	checksum := xxh128Of(job.Frame.Image.Data)

@@ -101,6 +101,9 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	if f.job.WrongSettings != "" {
 		return c.ruleJudgement(f.job, inspection.ReasonCameraSettings, f.job.WrongSettings), true
 	}
+	if lacksWindow(&f.job) {
+		return c.ruleJudgement(f.job, inspection.ReasonImage, noWindowDetail), true
+	}
 	if !f.hasSlot {
 		return c.fallbackJudgement(f.job, inspection.ReasonOverloaded,
 			fmt.Sprintf("the node is overloaded: it already works on %d images", c.cfg.InFlight)), true

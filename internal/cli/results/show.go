@@ -69,6 +69,7 @@ func printResult(a *cli.App, r *assayv1.Result) error {
 			{"fields", inspection.RecordedFields(f.GetFields()).String()},
 			{"captured", cli.FormatTimestamp(f.GetCapturedAt())},
 			{"encoder", formatEncoder(f)},
+			{"on the belt", formatWindow(f.GetWindow())},
 			{"received", cli.FormatTimestamp(r.GetReceived())},
 			{"recorded", cli.FormatTimestamp(r.GetRecorded())},
 			{"image", describeImage(im)},
@@ -288,4 +289,20 @@ func formatTimings(t *assayv1.Timings) string {
 		}
 	}
 	return strings.Join(steps, ", ")
+}
+
+// formatWindow says where a part lay in the frame of its belt's camera. It returns "" for any other part.
+func formatWindow(w *assayv1.BeltWindow) string {
+	if w == nil {
+		return ""
+	}
+	b := w.GetPlace()
+	text := fmt.Sprintf("x %.0f to %.0f, y %.0f to %.0f px", b.GetX1(), b.GetX2(), b.GetY1(), b.GetY2())
+	if w.GetVideoTime() != nil {
+		text += fmt.Sprintf(", at second %.2f of the video", w.GetVideoTime().AsDuration().Seconds())
+	}
+	if w.GetCut() {
+		text += ", cut by the border"
+	}
+	return text
 }

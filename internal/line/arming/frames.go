@@ -19,6 +19,8 @@ const (
 
 	noRequestReason = "the station was not armed at this node when the image was taken: " +
 		"trigger after armed, and let the camera reach the node that runs the station"
+	beltReason = "the product has a belt, on which a part can pass unseen, so its station cannot be armed: " +
+		"remove the station's PLC, or use a trigger instead of the belt"
 )
 
 // assignment remembers which request a frame was assigned to, so that a redelivered frame goes to the same request.
@@ -44,6 +46,10 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 	f := &job.Frame
 	if s != nil && f.IsSetup() {
 		s.assignSetup(job)
+	}
+	if s != nil && !f.Simulated && job.Recipe != nil && job.Recipe.Belt != nil {
+		job.ArmDoubt = beltReason // The window matches no request, so a waiting request ends without OK.
+		return Delivery{}
 	}
 	// A frame with a RunID already belongs to a run, and need not be matched to a request. That is not so for a segment
 	// from a line-scan camera, whose RunID only links the segments of one long image.

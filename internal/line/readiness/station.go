@@ -231,6 +231,9 @@ func (s Station) checkRecipes() (ready StationStatus) {
 		case name != "" && !s.recipe(name).Warm():
 			return notReady(CauseRecipe, "RECIPE_NOT_READY", name,
 				"recipe %q is missing or not ready: see 'assay recipes'", name)
+		case s.Armed && s.recipe(name).Recipe != nil && s.recipe(name).Recipe.Belt != nil:
+			return notReady(CauseRecipe, "BELT_ARMED", name, "recipe %q has a belt, on which a part can pass unseen, "+
+				"so its station cannot be armed: remove the station's PLC, or use a trigger instead of the belt", name)
 		// If the camera names no recipe, at least one recipe must be ready.
 		case !slices.ContainsFunc(s.Recipes, isReady):
 			return notReady(CauseRecipe, "RECIPE_NOT_READY", "", "no recipe is ready: see 'assay recipes'")

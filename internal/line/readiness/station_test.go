@@ -59,7 +59,12 @@ func TestStationStatus(t *testing.T) {
 		"the disk fails":       {func(s *Station) { s.Recording.DiskFailing = true }, CauseNode, "disk", false},
 		"the database is away": {func(s *Station) { s.Recording.DatabaseAway = true }, CauseNode, "database", false},
 		"the recipe is cold":   {func(s *Station) { s.Recipes[0].Ready = false }, CauseRecipe, `"board"`, false},
-		"frames name recipes":  {change: func(s *Station) { s.Order = inspection.JobOrder{} }},
+		"a belt has no PLC":    {change: func(s *Station) { s.Recipes[0].Recipe.Belt = &inspection.Belt{} }},
+		"a belt is armed": {func(s *Station) {
+			s.Recipes[0].Recipe.Belt = &inspection.Belt{}
+			s.Armed = true
+		}, CauseRecipe, "cannot be armed", false},
+		"frames name recipes": {change: func(s *Station) { s.Order = inspection.JobOrder{} }},
 		"a camera contradicts": {func(s *Station) {
 			s.Cameras.Local = naming("other")
 		}, CauseRecipe, "job order", false},
