@@ -6997,6 +6997,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Find part
+  /v1/belt-videos:
+    post:
+      tags:
+        - Trials
+      description: Uploads a video of a belt, of at most 1 GiB, of which the first 3,600 frames are used. It fails if the node lacks the package assay-video.
+      operationId: uploadBeltVideo
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/BeltVideoForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltVideo'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Upload belt video
   /v1/unfinished-products/{name}:
     post:
       tags:
@@ -8122,6 +8160,211 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Add test files
+  /v1/belt-videos/record:
+    post:
+      tags:
+        - Products
+      description: Records a video with a running camera, and returns when the recording has ended.
+      operationId: recordBeltVideo
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RecordBeltVideoRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltVideo'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Record belt video
+  /v1/belt-videos/{id}/frames/{frame}:
+    get:
+      tags:
+        - Products
+      description: Returns one frame of a video for a person to look at.
+      operationId: getBeltFrame
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+        - name: frame
+          in: path
+          description: The frame's number, from 0.
+          required: true
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltFrame'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get belt frame
+  /v1/belt-videos/{id}/propose:
+    post:
+      tags:
+        - Products
+      description: Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated request with the same box and marks does not teach again, so it is a quick way to try other settings.
+      operationId: proposeBelt
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ProposeBeltRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltProposal'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Propose belt
+  /v1/belt-videos/{id}/windows:
+    get:
+      tags:
+        - Products
+      description: Returns the windows that AcceptBelt would add to the collection, and stores nothing.
+      operationId: getBeltWindows
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BeltWindows'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get belt windows
+  /v1/belt-videos/{id}/accept:
+    post:
+      tags:
+        - Products
+      description: Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the windows of the video to the product's collection. The windows have no label until a person gives them one.
+      operationId: acceptBelt
+      parameters:
+        - name: id
+          in: path
+          description: The video's id.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AcceptBeltRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AcceptBeltResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Accept belt
   /v1/products:
     get:
       tags:
@@ -8778,176 +9021,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get sample
-  /v1/belt-videos/record:
-    post:
-      tags:
-        - Products
-      description: Records a video with a running camera, and returns when the recording has ended.
-      operationId: recordBeltVideo
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RecordBeltVideoRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/BeltVideo'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          $ref: '#/components/responses/Conflict'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Record belt video
-  /v1/belt-videos/{id}/frames/{frame}:
-    get:
-      tags:
-        - Products
-      description: Returns one frame of a video for a person to look at.
-      operationId: getBeltFrame
-      parameters:
-        - name: id
-          in: path
-          description: The video's id.
-          required: true
-          schema:
-            type: string
-        - name: frame
-          in: path
-          description: The frame's number, from 0.
-          required: true
-          schema:
-            type: integer
-            format: int32
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/BeltFrame'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Get belt frame
-  /v1/belt-videos/{id}/propose:
-    post:
-      tags:
-        - Products
-      description: Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated request with the same box and marks does not teach again, so it is a quick way to try other settings.
-      operationId: proposeBelt
-      parameters:
-        - name: id
-          in: path
-          description: The video's id.
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/ProposeBeltRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/BeltProposal'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          $ref: '#/components/responses/Conflict'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Propose belt
-  /v1/belt-videos/{id}/accept:
-    post:
-      tags:
-        - Products
-      description: Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the windows of the video to the product's collection. The windows have no label until a person gives them one.
-      operationId: acceptBelt
-      parameters:
-        - name: id
-          in: path
-          description: The video's id.
-          required: true
-          schema:
-            type: string
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/AcceptBeltRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/AcceptBeltResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          $ref: '#/components/responses/Conflict'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Accept belt
   /v1/first-admin:
     get:
       tags:
@@ -10864,6 +10937,13 @@ components:
         - size
         - seconds
         - shortened
+    BeltVideoForm:
+      type: object
+      properties:
+        video:
+          type: string
+          description: A video file, such as an MP4.
+          format: byte
     BeltWindow:
       type: object
       properties:
@@ -10898,6 +10978,17 @@ components:
         - cut
         - videoTime
         - origin
+    BeltWindows:
+      type: object
+      properties:
+        windows:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: Up to 300 JPEG files, each of which carries its part's box.
+      required:
+        - windows
     Binding:
       type: object
       properties:
@@ -16429,7 +16520,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Box'
-          description: The parts' boxes in px of the frame. Boxes whose centres lie outside the belt's box are ignored.
+          description: The parts' boxes in px of the frame. They are clipped to the belt's box.
       description: A frame in which a person has marked every part.
     Mask:
       type: object

@@ -72,7 +72,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		},
 	})
 	trials := n.openEditor(images, sets)
-	gateModels := gateModels{n.models.Repository(), variantRunner{n.engine, n}}
+	beltTeaching := n.newBeltTeaching(learner, sets)
+	gateModels := gateModels{n.models.Repository(), beltTeaching, variantRunner{n.engine, n}}
 	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels))
 	n.catalog.SetRejectNotes(learner.RejectNotes)
 	n.jobs.containments = containment.New(n.store, replays, n.plant, n.log)
@@ -83,6 +84,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		addons.Feature(),
 		learner.Feature(),
 		n.newOptimizer(sets, learner).Feature(),
+		beltTeaching.Feature(),
 		trials.Feature(),
 		draftservice.Feature(n.store, n.catalog),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),

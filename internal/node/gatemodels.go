@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"maps"
 
 	"github.com/assay-vision/assay/inference"
@@ -8,13 +9,15 @@ import (
 	"github.com/assay-vision/assay/inspection/tally"
 	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/teach/beltteach"
 	"github.com/assay-vision/assay/internal/teach/collection"
 	"github.com/assay-vision/assay/models"
 )
 
 // gateModels implements release.Models, because the gate may import neither the engine nor teaching.
 type gateModels struct {
-	repo *models.Repository
+	repo  *models.Repository
+	belts *beltteach.Service
 	variantRunner
 }
 
@@ -33,6 +36,10 @@ func (g gateModels) Variants(model inspection.ModelRef) (all []replay.Variant) {
 		all = append(all, replay.Variant{Model: model, Name: models.DefaultVariant})
 	}
 	return all
+}
+
+func (g gateModels) LostParts(ctx context.Context, e draft.Effect) ([]inspection.Problem, error) {
+	return g.belts.LostParts(ctx, e)
 }
 
 func (g gateModels) SeenPercents(v draft.ResolvedRecipe) map[string]int {

@@ -156,7 +156,7 @@ var auditedRoutes = map[string][]string{
 	"recipe.retire":   {"RetireRecipe"},
 	"model.add": {
 		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
-		"PushModel",
+		"PushModel", "ProposeBelt", "AcceptBelt",
 		"TeachCollection", "OptimizeModel", "OptimizeModelOnFiles",
 		"POST /v1/collections/{recipe}/teach",
 		"PUT /v1/models/{name}/versions/{version}",
@@ -255,6 +255,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"ForwardWatch",
+		"UploadBeltVideo", "POST /v1/belt-videos", "RecordBeltVideo",
 		"LabelFolders", "FindUnrecorded", "FindTaughtImage", "SuggestAlarms",
 		"KeepRecipes",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",

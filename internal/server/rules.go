@@ -82,6 +82,7 @@ var listedRules = map[rule][]string{
 		"POST /v1/try",
 		"POST /v1/images/png",
 		"POST /v1/part-box",
+		"POST /v1/belt-videos",
 		"POST /v1/recipes/fit",
 		"POST /v1/recipes/limits",
 		"POST /v1/unfinished-products/{name}",

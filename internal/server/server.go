@@ -92,6 +92,7 @@ func assemble(cfg Config, deps Deps, lis *listeners, features []api.Feature) *Se
 	authz := newAuthorizer(authn, errs, deps.Metrics)
 	limits := newLimiter(cfg, errs, deps.Metrics)
 	services := w.services()
+	w.Agents = w.agents
 	if deps.Served != nil {
 		inference := w.inferenceService()
 		authz.admitInfer = inference.Admit

@@ -117,6 +117,9 @@ func (a *Agent) preview(
 	p := &assayv1.CameraPreview{}
 	defer func() {
 		pause := max(previewIdleFactor*time.Since(start), time.Duration(len(p.GetData()))*previewByteTime)
+		if request.GetWhole() { // A recording lasts only minutes, and is of no use if parts jump between its frames.
+			pause = 0
+		}
 		time.AfterFunc(pause, func() { <-a.rendering })
 	}()
 	if im = r.tap.latestImage(); im.Data == nil { // the camera has stopped meanwhile

@@ -21,9 +21,15 @@ const maxSide = 1024
 // Render encodes an image as a preview, with exposure and focus measurements. The caller sets the preview's Id and Age.
 // Render fails if the image cannot be decoded.
 func Render(im inspection.Image, r *assayv1.PreviewCommand) (*assayv1.CameraPreview, error) {
+	if r.GetWhole() && im.Format == inspection.FormatJPEG {
+		return &assayv1.CameraPreview{Data: bytes.Clone(im.Data.Bytes())}, nil
+	}
 	view, err := imagefile.View(im)
 	if err != nil {
 		return nil, err
+	}
+	if r.GetWhole() {
+		return renderWhole(view)
 	}
 	all := view.Bounds()
 	region := toRectangle(r.GetRegion()).Intersect(all)
@@ -48,6 +54,13 @@ func Render(im inspection.Image, r *assayv1.PreviewCommand) (*assayv1.CameraPrev
 	}
 	p.Data = out.Bytes()
 	return p, err
+}
+
+// renderWhole encodes an image at full resolution, for a recording from which a product is taught.
+func renderWhole(view image.Image) (*assayv1.CameraPreview, error) {
+	var out bytes.Buffer
+	err := jpeg.Encode(&out, view, &jpeg.Options{Quality: 95})
+	return &assayv1.CameraPreview{Data: out.Bytes()}, err
 }
 
 // moveInside shrinks and shifts r until it fits inside the image bounds `all`, which must start at (0, 0). It also

@@ -71,6 +71,10 @@ func (p *plant) StaleThresholds(draft.Effect) []inspection.Problem { return p.st
 
 func (p *plant) SeenPercents(v draft.ResolvedRecipe) map[string]int { return p.seen[v.Recipe.Digest] }
 
+func (*plant) LostParts(context.Context, draft.Effect) (none []inspection.Problem, _ error) {
+	return none, nil
+}
+
 func (p *plant) CountedRows(
 	_ draft.ResolvedRecipe,
 	_ []inspection.TestItem,

@@ -14,6 +14,8 @@ type Models interface {
 	// SeenPercents returns how much of each region its model sees, by the region's name. It omits the regions that are
 	// seen whole.
 	SeenPercents(v draft.ResolvedRecipe) map[string]int
+	// LostParts returns a problem if the draft's belt records fewer parts of the product's clip than it should.
+	LostParts(ctx context.Context, e draft.Effect) ([]inspection.Problem, error)
 	// CountedRows returns the row by which the collection counts each item that has a judgement. The judgements are
 	// keyed by the item's ID.
 	CountedRows(
@@ -42,6 +44,11 @@ func (g *Gate) modelObjections(ctx context.Context, e draft.Effect) (all []draft
 	add(draft.ObjectionForgetsImages, forgotten)
 	add(draft.ObjectionStaleThresholds, g.labels.StaleThresholds(e))
 	add(draft.ObjectionUnsafeTool, g.partlySeenRegions(e))
+	if err != nil {
+		return all, err
+	}
+	lost, err := g.models.LostParts(ctx, e)
+	add(draft.ObjectionUnsafeTool, lost)
 	return all, err
 }
 

@@ -41,6 +41,7 @@ type Host struct {
 	GRPC grpc.ServiceRegistrar
 	HTTP transport.Router // HTTP registers routes that are not declared in a .proto file.
 
+	Agents  *AgentService
 	Catalog RecipeCatalog
 	Jobs    *JobService
 	Node    *NodeService

@@ -95,6 +95,9 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req teach.Re
 		return nil, err
 	}
 	made, err := d.Learner.Teach(ctx, nil, req)
+	if belt := r.GetNewProduct().GetBelt(); err == nil && belt != "" {
+		made.Recipe.YAML, err = recipe.SetBelt(made.Recipe.YAML, belt)
+	}
 	if err != nil || !wantsDraft(r, made) {
 		return teach.FromTaught(made), err
 	}
@@ -113,6 +116,9 @@ func (d Deps) teachNewProduct(ctx context.Context, r *teachRequest, req teach.Re
 func setAreas(req *teach.Request, m *assayv1.NewProduct) error {
 	const minBoxSide, maxCoordinate = 16, 100_000
 	req.Align.Choice = cmp.Or(train.AlignChoice(m.GetAlign()), train.AlignAuto)
+	if m.GetBelt() != "" && m.GetAlign() == "" { // The belt's detector has located the part already.
+		req.Align.Choice = train.AlignNone
+	}
 	req.Align.AnyAngle = m.GetAnyAngle()
 	req.Ignore = proto.MapSlice(m.GetIgnore(), proto.ToBox)
 	for _, p := range m.GetOutline() {

@@ -306,7 +306,7 @@ type MarkedFrame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The frame's number, from 0.
 	Frame int32 `protobuf:"varint,1,opt,name=frame,proto3" json:"frame,omitempty"`
-	// The parts' boxes in px of the frame. Boxes whose centres lie outside the belt's box are ignored.
+	// The parts' boxes in px of the frame. They are clipped to the belt's box.
 	Parts         []*Box `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -695,6 +695,96 @@ func (x *TrackedPart) GetCounted() bool {
 	return false
 }
 
+type GetBeltWindowsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The video's id.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetBeltWindowsRequest) Reset() {
+	*x = GetBeltWindowsRequest{}
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetBeltWindowsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetBeltWindowsRequest) ProtoMessage() {}
+
+func (x *GetBeltWindowsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetBeltWindowsRequest.ProtoReflect.Descriptor instead.
+func (*GetBeltWindowsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *GetBeltWindowsRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type BeltWindows struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 300 JPEG files, each of which carries its part's box.
+	Windows       [][]byte `protobuf:"bytes,1,rep,name=windows,proto3" json:"windows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeltWindows) Reset() {
+	*x = BeltWindows{}
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeltWindows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeltWindows) ProtoMessage() {}
+
+func (x *BeltWindows) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeltWindows.ProtoReflect.Descriptor instead.
+func (*BeltWindows) Descriptor() ([]byte, []int) {
+	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *BeltWindows) GetWindows() [][]byte {
+	if x != nil {
+		return x.Windows
+	}
+	return nil
+}
+
 type AcceptBeltRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The video's id.
@@ -709,7 +799,7 @@ type AcceptBeltRequest struct {
 
 func (x *AcceptBeltRequest) Reset() {
 	*x = AcceptBeltRequest{}
-	mi := &file_assay_v1_belt_teaching_proto_msgTypes[10]
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +811,7 @@ func (x *AcceptBeltRequest) String() string {
 func (*AcceptBeltRequest) ProtoMessage() {}
 
 func (x *AcceptBeltRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_belt_teaching_proto_msgTypes[10]
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +824,7 @@ func (x *AcceptBeltRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptBeltRequest.ProtoReflect.Descriptor instead.
 func (*AcceptBeltRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AcceptBeltRequest) GetId() string {
@@ -772,7 +862,7 @@ type AcceptBeltResponse struct {
 
 func (x *AcceptBeltResponse) Reset() {
 	*x = AcceptBeltResponse{}
-	mi := &file_assay_v1_belt_teaching_proto_msgTypes[11]
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +874,7 @@ func (x *AcceptBeltResponse) String() string {
 func (*AcceptBeltResponse) ProtoMessage() {}
 
 func (x *AcceptBeltResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_belt_teaching_proto_msgTypes[11]
+	mi := &file_assay_v1_belt_teaching_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +887,7 @@ func (x *AcceptBeltResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptBeltResponse.ProtoReflect.Descriptor instead.
 func (*AcceptBeltResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_belt_teaching_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AcceptBeltResponse) GetYaml() string {
@@ -873,7 +963,11 @@ const file_assay_v1_belt_teaching_proto_rawDesc = "" +
 	"\vTrackedPart\x12\x14\n" +
 	"\x05track\x18\x01 \x01(\x05R\x05track\x12\x1f\n" +
 	"\x03box\x18\x02 \x01(\v2\r.assay.v1.BoxR\x03box\x12\x18\n" +
-	"\acounted\x18\x03 \x01(\bR\acounted\"R\n" +
+	"\acounted\x18\x03 \x01(\bR\acounted\"'\n" +
+	"\x15GetBeltWindowsRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"'\n" +
+	"\vBeltWindows\x12\x18\n" +
+	"\awindows\x18\x01 \x03(\fR\awindows\"R\n" +
 	"\x11AcceptBeltRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1d\n" +
@@ -882,12 +976,13 @@ const file_assay_v1_belt_teaching_proto_rawDesc = "" +
 	"\x12AcceptBeltResponse\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12\x14\n" +
-	"\x05draft\x18\x03 \x01(\tR\x05draft2\xc4\x04\n" +
+	"\x05draft\x18\x03 \x01(\tR\x05draft2\xbc\x05\n" +
 	"\x13BeltTeachingService\x12R\n" +
 	"\x0fUploadBeltVideo\x12 .assay.v1.UploadBeltVideoRequest\x1a\x13.assay.v1.BeltVideo\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12s\n" +
 	"\x0fRecordBeltVideo\x12 .assay.v1.RecordBeltVideoRequest\x1a\x13.assay.v1.BeltVideo\")\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/belt-videos/record\x12u\n" +
 	"\fGetBeltFrame\x12\x1d.assay.v1.GetBeltFrameRequest\x1a\x13.assay.v1.BeltFrame\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%\x12#/v1/belt-videos/{id}/frames/{frame}\x12t\n" +
-	"\vProposeBelt\x12\x1c.assay.v1.ProposeBeltRequest\x1a\x16.assay.v1.BeltProposal\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/belt-videos/{id}/propose\x12w\n" +
+	"\vProposeBelt\x12\x1c.assay.v1.ProposeBeltRequest\x1a\x16.assay.v1.BeltProposal\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/belt-videos/{id}/propose\x12v\n" +
+	"\x0eGetBeltWindows\x12\x1f.assay.v1.GetBeltWindowsRequest\x1a\x15.assay.v1.BeltWindows\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/belt-videos/{id}/windows\x12w\n" +
 	"\n" +
 	"AcceptBelt\x12\x1b.assay.v1.AcceptBeltRequest\x1a\x1c.assay.v1.AcceptBeltResponse\".\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/belt-videos/{id}/acceptB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -903,7 +998,7 @@ func file_assay_v1_belt_teaching_proto_rawDescGZIP() []byte {
 	return file_assay_v1_belt_teaching_proto_rawDescData
 }
 
-var file_assay_v1_belt_teaching_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_assay_v1_belt_teaching_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_assay_v1_belt_teaching_proto_goTypes = []any{
 	(*UploadBeltVideoRequest)(nil), // 0: assay.v1.UploadBeltVideoRequest
 	(*RecordBeltVideoRequest)(nil), // 1: assay.v1.RecordBeltVideoRequest
@@ -915,38 +1010,42 @@ var file_assay_v1_belt_teaching_proto_goTypes = []any{
 	(*BeltProposal)(nil),           // 7: assay.v1.BeltProposal
 	(*TrackedFrame)(nil),           // 8: assay.v1.TrackedFrame
 	(*TrackedPart)(nil),            // 9: assay.v1.TrackedPart
-	(*AcceptBeltRequest)(nil),      // 10: assay.v1.AcceptBeltRequest
-	(*AcceptBeltResponse)(nil),     // 11: assay.v1.AcceptBeltResponse
-	(*durationpb.Duration)(nil),    // 12: google.protobuf.Duration
-	(*PixelSize)(nil),              // 13: assay.v1.PixelSize
-	(*Box)(nil),                    // 14: assay.v1.Box
-	(*Belt)(nil),                   // 15: assay.v1.Belt
-	(*Problem)(nil),                // 16: assay.v1.Problem
+	(*GetBeltWindowsRequest)(nil),  // 10: assay.v1.GetBeltWindowsRequest
+	(*BeltWindows)(nil),            // 11: assay.v1.BeltWindows
+	(*AcceptBeltRequest)(nil),      // 12: assay.v1.AcceptBeltRequest
+	(*AcceptBeltResponse)(nil),     // 13: assay.v1.AcceptBeltResponse
+	(*durationpb.Duration)(nil),    // 14: google.protobuf.Duration
+	(*PixelSize)(nil),              // 15: assay.v1.PixelSize
+	(*Box)(nil),                    // 16: assay.v1.Box
+	(*Belt)(nil),                   // 17: assay.v1.Belt
+	(*Problem)(nil),                // 18: assay.v1.Problem
 }
 var file_assay_v1_belt_teaching_proto_depIdxs = []int32{
-	12, // 0: assay.v1.RecordBeltVideoRequest.duration:type_name -> google.protobuf.Duration
-	13, // 1: assay.v1.BeltVideo.size:type_name -> assay.v1.PixelSize
-	14, // 2: assay.v1.MarkedFrame.parts:type_name -> assay.v1.Box
+	14, // 0: assay.v1.RecordBeltVideoRequest.duration:type_name -> google.protobuf.Duration
+	15, // 1: assay.v1.BeltVideo.size:type_name -> assay.v1.PixelSize
+	16, // 2: assay.v1.MarkedFrame.parts:type_name -> assay.v1.Box
 	5,  // 3: assay.v1.ProposeBeltRequest.marked:type_name -> assay.v1.MarkedFrame
-	14, // 4: assay.v1.ProposeBeltRequest.box:type_name -> assay.v1.Box
-	13, // 5: assay.v1.ProposeBeltRequest.window:type_name -> assay.v1.PixelSize
-	15, // 6: assay.v1.BeltProposal.belt:type_name -> assay.v1.Belt
+	16, // 4: assay.v1.ProposeBeltRequest.box:type_name -> assay.v1.Box
+	15, // 5: assay.v1.ProposeBeltRequest.window:type_name -> assay.v1.PixelSize
+	17, // 6: assay.v1.BeltProposal.belt:type_name -> assay.v1.Belt
 	8,  // 7: assay.v1.BeltProposal.frames:type_name -> assay.v1.TrackedFrame
-	16, // 8: assay.v1.BeltProposal.warnings:type_name -> assay.v1.Problem
+	18, // 8: assay.v1.BeltProposal.warnings:type_name -> assay.v1.Problem
 	9,  // 9: assay.v1.TrackedFrame.parts:type_name -> assay.v1.TrackedPart
-	14, // 10: assay.v1.TrackedPart.box:type_name -> assay.v1.Box
+	16, // 10: assay.v1.TrackedPart.box:type_name -> assay.v1.Box
 	0,  // 11: assay.v1.BeltTeachingService.UploadBeltVideo:input_type -> assay.v1.UploadBeltVideoRequest
 	1,  // 12: assay.v1.BeltTeachingService.RecordBeltVideo:input_type -> assay.v1.RecordBeltVideoRequest
 	3,  // 13: assay.v1.BeltTeachingService.GetBeltFrame:input_type -> assay.v1.GetBeltFrameRequest
 	6,  // 14: assay.v1.BeltTeachingService.ProposeBelt:input_type -> assay.v1.ProposeBeltRequest
-	10, // 15: assay.v1.BeltTeachingService.AcceptBelt:input_type -> assay.v1.AcceptBeltRequest
-	2,  // 16: assay.v1.BeltTeachingService.UploadBeltVideo:output_type -> assay.v1.BeltVideo
-	2,  // 17: assay.v1.BeltTeachingService.RecordBeltVideo:output_type -> assay.v1.BeltVideo
-	4,  // 18: assay.v1.BeltTeachingService.GetBeltFrame:output_type -> assay.v1.BeltFrame
-	7,  // 19: assay.v1.BeltTeachingService.ProposeBelt:output_type -> assay.v1.BeltProposal
-	11, // 20: assay.v1.BeltTeachingService.AcceptBelt:output_type -> assay.v1.AcceptBeltResponse
-	16, // [16:21] is the sub-list for method output_type
-	11, // [11:16] is the sub-list for method input_type
+	10, // 15: assay.v1.BeltTeachingService.GetBeltWindows:input_type -> assay.v1.GetBeltWindowsRequest
+	12, // 16: assay.v1.BeltTeachingService.AcceptBelt:input_type -> assay.v1.AcceptBeltRequest
+	2,  // 17: assay.v1.BeltTeachingService.UploadBeltVideo:output_type -> assay.v1.BeltVideo
+	2,  // 18: assay.v1.BeltTeachingService.RecordBeltVideo:output_type -> assay.v1.BeltVideo
+	4,  // 19: assay.v1.BeltTeachingService.GetBeltFrame:output_type -> assay.v1.BeltFrame
+	7,  // 20: assay.v1.BeltTeachingService.ProposeBelt:output_type -> assay.v1.BeltProposal
+	11, // 21: assay.v1.BeltTeachingService.GetBeltWindows:output_type -> assay.v1.BeltWindows
+	13, // 22: assay.v1.BeltTeachingService.AcceptBelt:output_type -> assay.v1.AcceptBeltResponse
+	17, // [17:23] is the sub-list for method output_type
+	11, // [11:17] is the sub-list for method input_type
 	11, // [11:11] is the sub-list for extension type_name
 	11, // [11:11] is the sub-list for extension extendee
 	0,  // [0:11] is the sub-list for field type_name
@@ -966,7 +1065,7 @@ func file_assay_v1_belt_teaching_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_belt_teaching_proto_rawDesc), len(file_assay_v1_belt_teaching_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

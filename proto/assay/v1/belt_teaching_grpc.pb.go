@@ -23,6 +23,7 @@ const (
 	BeltTeachingService_RecordBeltVideo_FullMethodName = "/assay.v1.BeltTeachingService/RecordBeltVideo"
 	BeltTeachingService_GetBeltFrame_FullMethodName    = "/assay.v1.BeltTeachingService/GetBeltFrame"
 	BeltTeachingService_ProposeBelt_FullMethodName     = "/assay.v1.BeltTeachingService/ProposeBelt"
+	BeltTeachingService_GetBeltWindows_FullMethodName  = "/assay.v1.BeltTeachingService/GetBeltWindows"
 	BeltTeachingService_AcceptBelt_FullMethodName      = "/assay.v1.BeltTeachingService/AcceptBelt"
 )
 
@@ -34,7 +35,7 @@ const (
 // the video's id. See docs/how-to/belt.md.
 type BeltTeachingServiceClient interface {
 	// Uploads a video file of at most 1 GiB, of which the first 3,600 frames are used. It fails if the node lacks the
-	// package assay-video. Over HTTP, send the file as the body of POST /v1/belt-videos.
+	// package assay-video. Over HTTP, send the file in a form to POST /v1/belt-videos.
 	UploadBeltVideo(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[UploadBeltVideoRequest, BeltVideo], error)
 	// Records a video with a running camera, and returns when the recording has ended.
 	RecordBeltVideo(ctx context.Context, in *RecordBeltVideoRequest, opts ...grpc.CallOption) (*BeltVideo, error)
@@ -43,6 +44,8 @@ type BeltTeachingServiceClient interface {
 	// Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated
 	// request with the same box and marks does not teach again, so it is a quick way to try other settings.
 	ProposeBelt(ctx context.Context, in *ProposeBeltRequest, opts ...grpc.CallOption) (*BeltProposal, error)
+	// Returns the windows that AcceptBelt would add to the collection, and stores nothing.
+	GetBeltWindows(ctx context.Context, in *GetBeltWindowsRequest, opts ...grpc.CallOption) (*BeltWindows, error)
 	// Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the
 	// windows of the video to the product's collection. The windows have no label until a person gives them one.
 	AcceptBelt(ctx context.Context, in *AcceptBeltRequest, opts ...grpc.CallOption) (*AcceptBeltResponse, error)
@@ -99,6 +102,16 @@ func (c *beltTeachingServiceClient) ProposeBelt(ctx context.Context, in *Propose
 	return out, nil
 }
 
+func (c *beltTeachingServiceClient) GetBeltWindows(ctx context.Context, in *GetBeltWindowsRequest, opts ...grpc.CallOption) (*BeltWindows, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BeltWindows)
+	err := c.cc.Invoke(ctx, BeltTeachingService_GetBeltWindows_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *beltTeachingServiceClient) AcceptBelt(ctx context.Context, in *AcceptBeltRequest, opts ...grpc.CallOption) (*AcceptBeltResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AcceptBeltResponse)
@@ -117,7 +130,7 @@ func (c *beltTeachingServiceClient) AcceptBelt(ctx context.Context, in *AcceptBe
 // the video's id. See docs/how-to/belt.md.
 type BeltTeachingServiceServer interface {
 	// Uploads a video file of at most 1 GiB, of which the first 3,600 frames are used. It fails if the node lacks the
-	// package assay-video. Over HTTP, send the file as the body of POST /v1/belt-videos.
+	// package assay-video. Over HTTP, send the file in a form to POST /v1/belt-videos.
 	UploadBeltVideo(grpc.ClientStreamingServer[UploadBeltVideoRequest, BeltVideo]) error
 	// Records a video with a running camera, and returns when the recording has ended.
 	RecordBeltVideo(context.Context, *RecordBeltVideoRequest) (*BeltVideo, error)
@@ -126,6 +139,8 @@ type BeltTeachingServiceServer interface {
 	// Teaches a detector from the marked frames, follows the parts through the video, and proposes a belt. A repeated
 	// request with the same box and marks does not teach again, so it is a quick way to try other settings.
 	ProposeBelt(context.Context, *ProposeBeltRequest) (*BeltProposal, error)
+	// Returns the windows that AcceptBelt would add to the collection, and stores nothing.
+	GetBeltWindows(context.Context, *GetBeltWindowsRequest) (*BeltWindows, error)
 	// Accepts a video's latest proposal. It stores the detector with the marked frames and a short clip, and adds the
 	// windows of the video to the product's collection. The windows have no label until a person gives them one.
 	AcceptBelt(context.Context, *AcceptBeltRequest) (*AcceptBeltResponse, error)
@@ -150,6 +165,9 @@ func (UnimplementedBeltTeachingServiceServer) GetBeltFrame(context.Context, *Get
 }
 func (UnimplementedBeltTeachingServiceServer) ProposeBelt(context.Context, *ProposeBeltRequest) (*BeltProposal, error) {
 	return nil, status.Error(codes.Unimplemented, "method ProposeBelt not implemented")
+}
+func (UnimplementedBeltTeachingServiceServer) GetBeltWindows(context.Context, *GetBeltWindowsRequest) (*BeltWindows, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetBeltWindows not implemented")
 }
 func (UnimplementedBeltTeachingServiceServer) AcceptBelt(context.Context, *AcceptBeltRequest) (*AcceptBeltResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AcceptBelt not implemented")
@@ -236,6 +254,24 @@ func _BeltTeachingService_ProposeBelt_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _BeltTeachingService_GetBeltWindows_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetBeltWindowsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BeltTeachingServiceServer).GetBeltWindows(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: BeltTeachingService_GetBeltWindows_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BeltTeachingServiceServer).GetBeltWindows(ctx, req.(*GetBeltWindowsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _BeltTeachingService_AcceptBelt_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AcceptBeltRequest)
 	if err := dec(in); err != nil {
@@ -272,6 +308,10 @@ var BeltTeachingService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ProposeBelt",
 			Handler:    _BeltTeachingService_ProposeBelt_Handler,
+		},
+		{
+			MethodName: "GetBeltWindows",
+			Handler:    _BeltTeachingService_GetBeltWindows_Handler,
 		},
 		{
 			MethodName: "AcceptBelt",

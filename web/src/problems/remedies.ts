@@ -99,6 +99,7 @@ const remedies: Partial<Record<Code, Place>> = {
   GATE_FORGETS_DEFECTS: 'images',
   GATE_FORGETS_IMAGES: 'images',
   GATE_REGION_PARTLY_SEEN: 'checks',
+  GATE_BELT_LOSES_PARTS: 'checks',
   GATE_LEARNED_TEST_IMAGES: 'images',
   GATE_LEARNED_OUTLIERS: 'images',
   GATE_MISSES_HELD_OUT: 'images',

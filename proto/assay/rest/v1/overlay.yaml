@@ -504,6 +504,11 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/FindPartForm" } }
+  uploadBeltVideo:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/BeltVideoForm" } }
   proposeRecipe:
     requestBody:
       content:
