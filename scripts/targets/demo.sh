@@ -12,6 +12,12 @@ choice_teach() { # Teach a product from 20 good images, learn from an operator, 
   bin/assay demo --teach --dir build/demo-teach
 }
 
+choice_belt() { # Teach a moving belt from two frames of a video, and give each part of another video one record
+  scripts/build.sh assay-video
+  rm -rf build/demo-belt
+  bin/assay demo --belt --dir build/demo-belt
+}
+
 choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, surface, bore, serial (SEED=2; TEXT_MODEL=FOLDER adds the lot)
   scripts/setup.sh codes
   lab assembly ${SEED:+--seed "$SEED"} ${TEXT_MODEL:+--text-model "$TEXT_MODEL"}

@@ -52,6 +52,7 @@ With --detect, give the export of a labelling tool, in which every part has a bo
 to ten images suffice. The new product counts the parts of each class. With --detect --classes, it
 finds the parts, and a classifier gives each its class. See docs/how-to/detect.md.
 
+` + beltHelp + `
 'assay products export' downloads a released model. See docs/how-to/teach.md.
 
 ` + cli.ExitStatusHelp
@@ -80,6 +81,7 @@ type teaching struct {
 	detect, defects, finder                      bool
 	newProduct                                   *assayv1.NewProduct
 	labels                                       upload.Labels
+	belt                                         beltFlags
 }
 
 // TeachCommand returns "assay teach".
@@ -96,9 +98,10 @@ func TeachCommand(a *cli.App) *cobra.Command {
 			"  assay teach --recipe my-recipes/housing.yaml labelled-housings/\n" +
 			"  assay teach --detect --name crate marked-crates/\n" +
 			"  assay teach --detect --classes --name screws --pass long,short marked-screws/\n" +
+			"  assay teach --belt eggs.mp4 --name eggs two-frames.json\n" +
 			"  assay teach --classes --name juice --pass banana,cherry juices/",
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := t.parseFlags(cmd.Flags()); err != nil {
+			if err := cmp.Or(t.parseFlags(cmd.Flags()), t.checkBeltFlags(paths)); err != nil {
 				return err
 			}
 			// A node without a product is never ready, so any answer will do.
@@ -149,6 +152,7 @@ func TeachCommand(a *cli.App) *cobra.Command {
 	registerBy(cmd, &t.req.By)
 	t.labels.Register(cmd)
 	t.registerModelFlags(f)
+	t.belt.register(f)
 	return cmd
 }
 
@@ -175,7 +179,8 @@ func (t *teaching) registerModelFlags(f *pflag.FlagSet) {
 	f.BoolVar(&t.newProduct.AnyAngle, "any-angle", false,
 		"accept a new product's part at any angle, even if all good parts point the same way")
 	f.StringVar(&t.box, "box", "",
-		"for a new product whose part cannot be located, inspect only this box: left,top,right,bottom in px")
+		"for a new product whose part cannot be located, inspect only this box: left,top,right,bottom in px; "+
+			"with --belt, follow the parts only there")
 }
 
 // parseFlags completes the request, and refuses flags that contradict each other.
@@ -251,9 +256,17 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 	if err := t.findRecipe(ctx); err != nil {
 		return err
 	}
+	if t.belt.video != "" {
+		return t.runBelt(ctx, paths[0])
+	}
 	if err := t.checkProduct(paths); err != nil {
 		return err
 	}
+	return t.addAndTeach(ctx, paths)
+}
+
+// addAndTeach adds the images that the command names, and teaches the product.
+func (t *teaching) addAndTeach(ctx context.Context, paths []string) error {
 	if len(paths) > 0 || t.labels.AreGiven() {
 		uploaded, err := t.addImages(ctx, paths)
 		if err != nil {
@@ -273,6 +286,11 @@ func (t *teaching) run(ctx context.Context, paths []string) error {
 	if err != nil {
 		return err
 	}
+	return t.finish(ctx, draftID)
+}
+
+// finish releases the draft, or says how to do that.
+func (t *teaching) finish(ctx context.Context, draftID string) error {
 	if !t.release {
 		printDraft(t.remarks, draftID)
 		return nil

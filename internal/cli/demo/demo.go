@@ -42,7 +42,7 @@ const matchIoU = 0.33
 // Command returns "assay demo".
 func Command(a *cli.App) *cobra.Command {
 	var o Options
-	var teach bool
+	var teach, belt bool
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a node, inspect rendered boards, and compare with the ground truth",
@@ -66,6 +66,9 @@ func Command(a *cli.App) *cobra.Command {
 			if teach {
 				return Run(cmd, a, o, runTeach)
 			}
+			if belt {
+				return Run(cmd, a, o, runBelt)
+			}
 			return Run(cmd, a, o, runLine)
 		},
 	}
@@ -74,9 +77,10 @@ func Command(a *cli.App) *cobra.Command {
 	o.Register(f)
 	f.IntVar(&o.Boards, "boards", 60, "boards to send")
 	f.BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
+	f.BoolVar(&belt, "belt", false, "teach a moving belt from a video, and give each part of another video one record")
 	f.BoolVar(&o.faulty, "faulty", false,
 		"simulate a line on which most boards have many defects or dust, to practise reviewing")
-	cmd.MarkFlagsMutuallyExclusive("teach", "faulty")
+	cmd.MarkFlagsMutuallyExclusive("teach", "belt", "faulty")
 	return cmd
 }
 

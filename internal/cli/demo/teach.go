@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
@@ -110,8 +112,13 @@ func StartEmptyNode(ctx context.Context, a *cli.App, dir string) (*childnode.Nod
 
 // Teach shows and runs the command "assay teach".
 func Teach(ctx context.Context, a *cli.App, args ...string) error {
-	fmt.Fprintf(a.Out, "\n$ assay teach %s\n", strings.Join(args, " "))
-	cmd := collectioncmd.TeachCommand(a) //nolint:contextcheck // ExecuteContext gives the command its context.
+	return showAndRun(ctx, a, collectioncmd.TeachCommand, args...)
+}
+
+// showAndRun prints a command of assay as a user would type it, and runs it.
+func showAndRun(ctx context.Context, a *cli.App, newCommand func(*cli.App) *cobra.Command, args ...string) error {
+	cmd := newCommand(a)
+	fmt.Fprintf(a.Out, "\n$ assay %s %s\n", cmd.Name(), strings.Join(args, " "))
 	cmd.SilenceErrors = true
 	cmd.SilenceUsage = true
 	cmd.SetArgs(args)

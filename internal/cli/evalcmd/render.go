@@ -25,7 +25,7 @@ const renderBudget = time.Minute
 func RenderCommand(a *cli.App) *cobra.Command {
 	var boards, products, good int
 	var task, set, size string
-	var png, covers, washers, labels bool
+	var png, covers, washers, labels, belt bool
 	cmd := &cobra.Command{
 		Use:   "render folder",
 		Short: "Generate a labelled set of synthetic boards and a recipe for it",
@@ -71,6 +71,8 @@ func RenderCommand(a *cli.App) *cobra.Command {
 				return renderWashers(a, args[0])
 			case labels:
 				return renderLabels(a, args[0])
+			case belt:
+				return renderBelt(a, args[0])
 			}
 			if err := r.write(boards); err != nil {
 				return err
@@ -90,8 +92,9 @@ func RenderCommand(a *cli.App) *cobra.Command {
 	f.BoolVar(&covers, "covers", false, "write pump covers instead, to try teaching on the page")
 	f.BoolVar(&washers, "washers", false, "write washers of known sizes instead, to try gauging")
 	f.BoolVar(&labels, "labels", false, "write labels with a printed lot and date instead, to try the text tool")
+	f.BoolVar(&belt, "belt", false, "write videos of biscuits on a belt instead, to try 'assay teach --belt'")
 	for _, other := range []string{"boards", "set", "products", "good", "size", "png", "task"} {
-		cmd.MarkFlagsMutuallyExclusive("covers", "washers", "labels", other)
+		cmd.MarkFlagsMutuallyExclusive("covers", "washers", "labels", "belt", other)
 	}
 	return cmd
 }

@@ -1,0 +1,147 @@
+package teach_test
+
+import (
+	"bytes"
+	"fmt"
+	"image/png"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
+	"github.com/assay-vision/assay/internal/synthetic/biscuits"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+var draftID = regexp.MustCompile(`draft (\w{12})`)
+
+// editRecipe replaces a pattern in a product's active recipe. It returns what "assay recipes apply" has said on its
+// standard error, and its exit status.
+func (l line) editRecipe(product, pattern, with string) (string, int) {
+	dir := l.t.TempDir()
+	l.MustAssay("recipes", "export", product, "--dir", dir)
+	file := filepath.Join(dir, product+".yaml")
+	testutil.WriteFile(l.t, file, regexp.MustCompile(pattern).ReplaceAll(testutil.ReadFile(l.t, file), []byte(with)))
+	_, errs, status := l.Assay("recipes", "apply", file, "--reason", "a test")
+	return errs, status
+}
+
+func (l line) recipeText(product string) string {
+	client := assayv1.NewRecipeServiceClient(l.Conn())
+	return must(client.GetRecipe(l.Context(), &assayv1.GetRecipeRequest{Name: product})).GetYaml()
+}
+
+// teachBiscuits teaches the product "biscuit" as a careful person would, who first looks at the windows.
+func (l line) teachBiscuits(dir string) {
+	windows := filepath.Join(dir, "windows")
+	command := []string{
+		"teach",
+		"--name=biscuit",
+		"--belt",
+		filepath.Join(dir, biscuits.GoodVideo),
+		filepath.Join(dir, biscuits.Labels),
+	}
+	testutil.WantText(l.t, l.MustAssay(append(command, "--windows", windows)...),
+		"24 parts of the video get a record", "They move right at 17", "24 windows are in")
+	if status, _ := l.Get("/v1/recipes/biscuit"); status == 200 || len(must(os.ReadDir(windows))) != 24 {
+		l.t.Fatal("want 24 windows and no product, because nobody has said that the parts are good")
+	}
+	l.MustAssay(append(command, "--good", windows, "--grade=standard", "--size=128", "--release")...)
+	l.WaitRecipeReady("biscuit")
+}
+
+func TestBeltIsTaughtFromAVideoAndStaysWithItsRecipe(t *testing.T) {
+	t.Parallel()
+	videotest.UseDecoder(t)
+	l := startLine(t)
+	dir := t.TempDir()
+	mixed := must(biscuits.Write(dir))
+	_, errs, _ := l.Assay("teach", "--name=biscuit", "--belt", filepath.Join(dir, biscuits.Labels),
+		filepath.Join(dir, biscuits.Labels))
+	testutil.WantText(t, errs, "this is no video")
+	l.teachBiscuits(dir)
+
+	l.MustAssay("stream", "--recipe=biscuit", "--video", filepath.Join(dir, biscuits.MixedVideo))
+	results := l.ListResults(inspection.Query{})
+	recorded := map[int]bool{}
+	for _, r := range results {
+		i := mixed.Shown(*r.Frame.Window)
+		if i < 0 || recorded[i] || mixed.Biscuits[i].Burnt && r.Effective.Verdict == inspection.Pass {
+			t.Fatalf("biscuit %d is none, is recorded twice, or is burnt and has passed: %+v", i, r.Frame.Window)
+		}
+		recorded[i] = true
+	}
+	if len(recorded) != len(mixed.Biscuits) {
+		t.Errorf("%d of %d biscuits have a record", len(recorded), len(mixed.Biscuits))
+	}
+	testutil.WantText(t, l.MustAssay("results", string(results[0].ID)), "on the belt", "of the video")
+
+	const losesParts = "parts in the belt's clip"
+	for pattern, with := range map[string]string{"direction: right": "direction: left", `(?s)\nbelt:.*`: "\n"} {
+		errs, _ := l.editRecipe("biscuit", pattern, with)
+		testutil.WantText(t, errs, "would record only 0 of", losesParts)
+	}
+	if errs, status := l.editRecipe("biscuit", "line_px: 240", "line_px: 244"); status != 0 {
+		t.Errorf("the gate objects to a harmless change: %s", errs)
+	}
+	l.MustAssay("recipes", "restore", "biscuit", "--reason", "a test")
+	testutil.WantText(t, l.recipeText("biscuit"), "line_px: 240")
+
+	// The detector, its clip and the windows' boxes travel in a product file.
+	file := filepath.Join(dir, "biscuit.zip")
+	l.MustAssay("products", "export", "biscuit", "--test-set", "--out", file)
+	other := startLine(t)
+	imported := other.MustAssay("products", "import", file, "--name", "copy", "--reason", "second line")
+	other.MustAssay("recipes", "release", draftID.FindStringSubmatch(imported)[1], "--reason", "second line")
+	errs, _ = other.editRecipe("copy", "direction: right", "direction: left")
+	testutil.WantText(t, errs, losesParts)
+	var set assayv1.GetTestSetResponse
+	other.MustCall("GET", "/v1/testsets/copy", "", &set)
+	_, item := other.Get("/v1/testsets/copy/items/" + set.GetItems()[0].GetId() + "/image")
+	if w, err := inspection.WindowOf([]byte(item)); w == nil {
+		t.Errorf("an imported window has lost its box: %v", err)
+	}
+
+	l.checkNeighboursCodes()
+}
+
+// checkNeighboursCodes gives the belt of "biscuit" to a product that takes its serials from codes.
+func (l line) checkNeighboursCodes() {
+	_, belt, _ := strings.Cut(l.recipeText("biscuit"), "\nbelt:")
+	belt = regexp.MustCompile(`window_px: \[.*\]`).ReplaceAllString(belt, "window_px: [240, 120]")
+	const coded = "name: coded\nbudget: 1m\nimage: {size: [240, 120]}\n" +
+		"regions: [{name: mark, tool: serial, box: [0, 0, 240, 120]}]\n" +
+		"tools: {serial: {code: {format: datamatrix}, sets: [serial]}}\nbelt:"
+	l.MustAssay("recipes", "apply", testutil.TempFile(l.t, "coded.yaml", coded+belt), "--reason", "a test")
+	l.WaitRecipeReady("coded")
+	cam := l.NewCamera("codes")
+	own := codetest.Mark{Text: "OWN", X: 60, Y: 60, ModulePx: 4}
+	neighbour := codetest.Mark{Text: "NEIGHBOUR", X: 180, Y: 60, ModulePx: 4}
+	left := inspection.Box{X2: 120, Y2: 120}
+	for want, c := range map[string]struct {
+		window *inspection.BeltWindow
+		marks  []codetest.Mark
+	}{
+		"PASS OWN":      {&inspection.BeltWindow{Part: left}, []codetest.Mark{own, neighbour}},
+		"FAIL ":         {&inspection.BeltWindow{Part: left}, []codetest.Mark{neighbour}},
+		"REVIEW CUT":    {&inspection.BeltWindow{Part: left, Cut: true}, []codetest.Mark{{Text: "CUT", X: 60, Y: 60, ModulePx: 4}}},
+		"UNDETERMINED ": {nil, []codetest.Mark{neighbour}},
+	} {
+		var file bytes.Buffer
+		check(png.Encode(&file, codetest.Draw(l.t, 240, 120, c.marks...)))
+		data := file.Bytes()
+		if c.window != nil {
+			data = must(inspection.MarkWindow(data, *c.window))
+		}
+		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data)}
+		r := l.Result(l.Judge(cam, inspection.Frame{Recipe: "coded", Image: im}).Answer.ID)
+		if got := fmt.Sprint(r.Effective.Verdict, " ", r.Frame.Serial); got != want {
+			l.t.Errorf("got %q (%s), want %q", got, r.Primary().Detail, want)
+		}
+	}
+}
