@@ -187,6 +187,13 @@ function ThresholdTrack({ rule, score }: { rule: ClassRule; score: number }) {
   )
 }
 
+/** The centre of a part in the frame of its belt's camera. */
+function formatPlace(frame: Result['frame']): string | undefined {
+  const box = frame?.window?.place
+  if (!box) return undefined
+  return `x ${Math.round((box.x1 + box.x2) / 2)}, y ${Math.round((box.y1 + box.y2) / 2)} px`
+}
+
 function PartSection({ result: { id, frame, key, received } }: { result: Result }) {
   const { t } = useApp()
   return (
@@ -199,6 +206,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
           [t.workOrder, frame?.workOrder],
           [t.view, frame?.view],
           [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
+          [t.onBelt, formatPlace(frame)],
           [t.time, received && formatDateTime(received)],
         ]}
       />

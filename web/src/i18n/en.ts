@@ -181,6 +181,7 @@ export const en = (part: string) => ({
   serial: 'Serial',
   lot: 'Lot',
   expiry: 'Expiry',
+  onBelt: 'Place on the belt',
   workOrder: 'Work order',
   field: 'Own field',
   fieldExample: 'cavity=3',
@@ -791,6 +792,7 @@ export const en = (part: string) => ({
     WRONG_RECIPE: (camera: string) =>
       `Camera ${camera} asks for another product than the job order. Notify an engineer.`,
     NO_RECIPE: 'The station has no product. An engineer or the MES must set one.',
+    BELT_ARMED: 'Its product has a belt, so it cannot work with a PLC. Notify an engineer.',
     RECIPE_NOT_READY: 'Its product cannot be used. Notify an engineer.',
     DISK: 'Results cannot be recorded, because the disk is full or broken. Notify an engineer.',
     DATABASE:

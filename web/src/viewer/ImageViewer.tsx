@@ -6,6 +6,7 @@ import type { ImageStatus } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { QueuedImage } from '../ui/QueuedImage.tsx'
 import type { Box } from '../wire.gen.ts'
+import { BeltPart } from './BeltPart.tsx'
 import { Heatmap } from './Heatmap.tsx'
 import { ImageLayer, ImageLoading } from './ImageLayer.tsx'
 import { arrangeLabels } from './labels.ts'
@@ -96,6 +97,7 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
               opacity={layers.heatmapOpacity}
             />
           )}
+          {layers.boxes && <BeltPart item={item} viewport={viewport} />}
           {layers.boxes && <RegionOverlay item={item} viewport={viewport} />}
           <DefectOverlay
             item={item}

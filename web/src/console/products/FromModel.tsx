@@ -10,6 +10,7 @@ import { Card, ErrorText, Field, Loaded, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { withBelt } from './editor/firstEdit.ts'
 import { askFirstRecipe } from './editor/firstRecipe.ts'
 import { keyOf } from './editor/recipe.ts'
 import { isMargin, MarginField, MarginPreview } from './editor/UnseenMargin.tsx'
@@ -48,6 +49,8 @@ interface Props {
   proposedName: string
   /** An image of a good part. */
   first?: File
+  /** The recipe's section "belt", if the product's images are the windows of a belt. */
+  belt?: string
   /** The names of the products that exist. */
   taken: string[]
   onCreated(name: string): void
@@ -70,6 +73,7 @@ function Form({
   label,
   proposedName,
   first: goodImage,
+  belt,
   taken,
   model,
   manifest,
@@ -140,7 +144,7 @@ function Form({
       ].flat()
       const { yaml } = await askFirstRecipe(name, choicesFor(judged), samples, signal)
       const change = {
-        recipes: [{ yaml }],
+        recipes: [{ yaml: withBelt(yaml, belt) }],
         models: [`${model.ref.name}@${added.model!.version}`],
         by,
         reason: text.reason(modelTitle(label, t)),

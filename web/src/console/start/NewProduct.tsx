@@ -1,12 +1,13 @@
 import { ArrowLeft, Grid3x3 } from 'lucide-react'
-import { useEffect, useState, type ReactNode } from 'react'
+import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react'
 import { href, navigate, type Params } from '../../app/route.ts'
+import { ownerOf } from '../../auth/api.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import { addImages, forgetImages } from '../collection/additions.ts'
 import { ImportProduct } from '../products/Archive.tsx'
 import { CheckCards, CheckChoices, type CheckKind } from '../products/editor/CheckCards.tsx'
 import { editKey } from '../products/editor/edits.ts'
-import { firstEdit } from '../products/editor/firstEdit.ts'
+import { firstEdit, withBelt } from '../products/editor/firstEdit.ts'
 import { texts as editorTexts } from '../products/editor/i18n/index.ts'
 import { cropsOf, factsOf, parseRecipe } from '../products/editor/recipe.ts'
 import { checksOf } from '../products/editor/toolKinds.ts'
@@ -19,6 +20,7 @@ import type { StationName } from '../stations/api.ts'
 import { sampleProduct } from '../teach/api.ts'
 import { TeachProduct } from '../teach/TeachProduct.tsx'
 import { UnfinishedTeaching } from '../teach/UnfinishedTeaching.tsx'
+import { setBelt } from '../teach/useTeaching.ts'
 import { ErrorText, Field, Page } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { linkTo, type Tab, type User } from '../versions/api.ts'
@@ -28,10 +30,12 @@ import { texts } from './i18n/index.ts'
 import { ModelChoice } from './ModelChoice.tsx'
 import './style.css'
 
+const NewBelt = lazy(() => import('../belt/NewBelt.tsx'))
+
 const validName = /^[a-z0-9][a-z0-9_-]*$/
 
 interface Props {
-  /** line and station: where the image is taken. check, name and model: the step after the question. */
+  /** line and station: where the image is taken. belt: the steps of a video. check, name and model: the step after the question. */
   params: Params
   user: User
   notes: ReactNode
@@ -49,7 +53,10 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const { question } = useTexts(editorTexts)
   const request = useRequest()
   const [name, setName] = useState('')
-  const [images, setImages] = useState<FirstImages & { optics?: Template['optics'] }>()
+  const [images, setImages] = useState<
+    FirstImages & { optics?: Template['optics']; belt?: string }
+  >()
+  const [video, setVideo] = useState<File>()
   const station =
     params.line && params.station ? { line: params.line, station: params.station } : undefined
   const [wantsCamera, setWantsCamera] = useState<boolean>()
@@ -58,11 +65,23 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
 
   const take = (chosen: TestImage[], optics?: Template['optics']) =>
     request.run(async () => {
-      const read = await readFirstImages(filesIn(chosen), text)
+      const files = filesIn(chosen)
+      if (files.length === 1 && files[0].type.startsWith('video/')) {
+        setVideo(files[0])
+        return navigate('products', step({ belt: 'true' }))
+      }
+      const read = await readFirstImages(files, text)
       setImages({ ...read, optics })
       setName((typed) => typed || read.name)
       setWantsCamera(false)
     })
+  const takeWindows = (windows: File[], belt: string) => {
+    const all = windows.map((file) => ({ file }))
+    const description = text.windows(all.length)
+    setImages({ all, count: all.length, template: windows[0], name, description, belt })
+    setWantsCamera(false)
+    navigate('products', step())
+  }
   // The card adds the images. They stay with the product if the engineer then chooses another check of that card.
   const isFirstStep = !params.check
   // Until then, only this browser tab has them.
@@ -73,8 +92,9 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   }, [images, isFirstStep])
   const beginInEditor = (check: CheckKind) =>
     request.run(async () => {
-      const { all, count, label, template, optics } = images!
-      const blank = await firstEdit(name, template, optics)
+      const { all, count, label, template, optics, belt } = images!
+      const first = await firstEdit(name, template, optics)
+      const blank = { ...first, yaml: withBelt(first.yaml, belt) }
       // A single image is only the template.
       if (count > 1 && isFirstStep) {
         const labelling = check === 'kind' ? { byClass: true } : { label }
@@ -87,6 +107,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const choose = (check: CheckKind) => {
     if (isFirstStep) forgetImages(name)
     if (isFirstStep && check === 'surface') void addImages(name, images!.all, { label: 'good' })
+    if (check === 'surface' && images) setBelt([ownerOf(user.by), name, ''], images.belt)
     if (check === 'surface' || check === 'model') navigate('products', step({ check, name }))
     else beginInEditor(check)
   }
@@ -134,6 +155,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
             label={model}
             proposedName={product}
             {...{ first, taken }}
+            belt={first && images?.belt}
             onCreated={created}
           />
         )}
@@ -144,6 +166,30 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const isTaken = taken.includes(name)
   const hasName = validName.test(name) && !isTaken
   const nameHint = name && !hasName ? text.nameHint : undefined
+  const nameField = (
+    <Field label={text.name} hint={isTaken ? text.taken : nameHint}>
+      <input
+        value={name}
+        maxLength={64}
+        aria-invalid={name !== '' && !hasName}
+        onChange={({ target }) => setName(target.value.toLowerCase().replaceAll(' ', '-'))}
+      />
+    </Field>
+  )
+  if (params.belt) {
+    return (
+      <Suspense>
+        <NewBelt
+          {...{ name, hasName, nameField, taken, station, user }}
+          file={video}
+          backLink={href('products', step())}
+          onName={setName}
+          onStation={(it) => navigate('products', { new: 'true', belt: 'true', ...it }, true)}
+          onDone={takeWindows}
+        />
+      </Suspense>
+    )
+  }
   const sampleLink = taken.includes(sampleProduct)
     ? linkTo(sampleProduct, 'run')
     : href('products', { new: 'true', check: 'surface', name: sampleProduct })
@@ -163,14 +209,7 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
         onContinue={(it) => navigate('products', step({ check: 'surface', name: it }))}
       />
       <div className="card start-product">
-        <Field label={text.name} hint={isTaken ? text.taken : nameHint}>
-          <input
-            value={name}
-            maxLength={64}
-            aria-invalid={name !== '' && !hasName}
-            onChange={({ target }) => setName(target.value.toLowerCase().replaceAll(' ', '-'))}
-          />
-        </Field>
+        {nameField}
         <ImageChooser
           name={text.images}
           labelledAs="good"
@@ -193,6 +232,11 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
           >
             {text.fromCamera}
           </button>
+          {(!images || images.belt) && (
+            <a className="button-secondary" href={href('products', step({ belt: 'true' }))}>
+              {text.fromVideo}
+            </a>
+          )}
         </ImageChooser>
       </div>
       <ErrorText error={request.error} />

@@ -69,9 +69,9 @@ function Form({ name, user, isTaken, station, rendered, onCreated }: Props) {
   const place = station ?? (camera && { line: camera.line, station: camera.station })
   /** Only `create` asks for a draft, so that the attempts before it leave none. */
   const post = (params: TeachingParams, work: Work, chosen: Settings, noDraft = true) => {
-    const { ignore, outline, align, wholeCrop, anyAngle, box } = chosen
+    const { ignore, outline, align, wholeCrop, anyAngle, box, belt } = chosen
     // The form cannot create a product before the engineer has accepted what is hidden.
-    const newProduct = { ignore, outline, align, anyAngle, box, acceptHidden: !noDraft }
+    const newProduct = { ignore, outline, align, anyAngle, box, belt, acceptHidden: !noDraft }
     return longCall('POST /v1/collections/{recipe}/teach', {
       path: { recipe: name },
       body: { ...params, newProduct, wholeCrop, noDraft, by: operator },

@@ -31,9 +31,18 @@ export interface Settings {
   anyAngle?: boolean
   /** The only area of a new product's images that is inspected, in px. */
   box?: Box
+  /** The recipe's section "belt", if a new product's images are the windows of a belt. */
+  belt?: string
 }
 
 const defaults: Settings = { grade: '', cycleTime: '', reviewShare: '', ignore: [], outline: [] }
+
+/** Gives a new product its belt before the form opens, or takes away the belt of an abandoned attempt. */
+export function setBelt(owner: storage.Owner, belt?: string): void {
+  const saved = storage.restore(owner)
+  if (saved?.settings.belt === belt) return
+  storage.save(owner, { settings: { ...defaults, belt }, own: [], asked: [] })
+}
 
 /** A request to the node. Sent again with the same id, it joins the work that is under way. */
 export interface Job {

@@ -15,12 +15,19 @@ export async function opticsOf(id: string) {
   return { camera, sensor: frame?.sensor ?? '', calibration: frame?.calibration ?? 0 }
 }
 
+/** The file of a belt's window carries its part's box, which a PNG of its pixels would lack. */
+async function fetchFrame(id: string): Promise<Blob> {
+  const { frame } = (await call('GET /v1/results/{id}', { path: { id } })).result
+  return fetchBlob(apiURL(`/v1/results/{id}/${frame?.window ? 'image' : 'png'}`, { path: { id } }))
+}
+
+/** Adds the section "belt", if there is one, to a recipe that has none. */
+export const withBelt = (yaml: string, belt?: string) =>
+  belt ? `${yaml.trimEnd()}\n${belt}` : yaml
+
 /** Throws unless the image is readable. */
 export async function readTemplate(key: string, image: TestImage): Promise<[Template, Size]> {
-  const blob =
-    'file' in image
-      ? image.file
-      : await fetchBlob(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
+  const blob = 'file' in image ? image.file : await fetchFrame(image.result)
   const file = await toTemplateFile(key, blob)
   const size = await createImageBitmap(file).catch(() => undefined)
   const language = document.documentElement.lang.startsWith('zh') ? 'zh' : 'en'

@@ -11,6 +11,8 @@ export const en = {
   unreadable: (file: string) => `${file} is no readable 8-bit image. Choose another file.`,
   noGoodImage: 'None of these files shows a good part. Choose other files.',
   fromCamera: 'From a camera',
+  fromVideo: 'From a video of a belt',
+  windows: (n: number) => `Parts from the video of the belt: ${n}`,
   trySample: 'Try the sample',
   incomplete: 'First enter a name and choose an image.',
   back: 'Back',

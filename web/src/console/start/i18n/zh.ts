@@ -12,6 +12,8 @@ export const zh: typeof en = {
   unreadable: (file) => `${file} 不是可读取的 8 位图像。请选择其他文件。`,
   noGoodImage: '这些文件中没有良品图像。请选择其他文件。',
   fromCamera: '从相机获取',
+  fromVideo: '从传送带视频获取',
+  windows: (n) => `来自传送带视频的工件：${n} 个`,
   trySample: '试用示例',
   incomplete: '请先输入名称并选择图像。',
   tray: '整盘工件：绘制网格',

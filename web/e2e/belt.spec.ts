@@ -1,0 +1,195 @@
+// A newcomer turns a video of a belt into a released product. See docs/how-to/belt.md and docs/tutorials/belt.md.
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Page } from '@playwright/test'
+import { audit } from './support/audit.ts'
+import { long } from './support/collection.ts'
+import { dataDir, screenshotDir } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { chooseCheck, Journey } from './support/journey.ts'
+import type { ReviewPage } from './support/review-page.ts'
+import { submit } from './support/teaching.ts'
+
+const desktop = { width: 1366, height: 800 }
+test.use({
+  operator: '',
+  viewport: desktop,
+  nodeSetup: { cameras: true, settings: { 'recipes.dir': '' } },
+})
+
+/** Left, top, right and bottom in px of the video's frames. */
+type Corners = number[]
+
+const stage = (page: Page) => page.getByRole('application', { name: /^Image to mark/ })
+
+/** Where a pixel of the frame is on the screen, while the stage shows `view`. */
+async function at(page: Page, [left, top, right]: Corners, x: number, y: number) {
+  const shown = (await stage(page).boundingBox())!
+  const scale = shown.width / (right - left)
+  return { x: shown.x + (x - left) * scale, y: shown.y + (y - top) * scale }
+}
+
+async function drag(review: ReviewPage, view: Corners, [x1, y1, x2, y2]: Corners) {
+  await review.drag(await at(review.page, view, x1, y1), await at(review.page, view, x2, y2))
+}
+
+const isWhole = (box: Corners, view: Corners) =>
+  box[0] > view[0] && box[1] > view[1] && box[2] < view[2] - 1 && box[3] < view[3] - 1
+
+/** Drags around the first whole part and around each cut part, and clicks the others. */
+async function mark(review: ReviewPage, view: Corners, parts: Corners[]) {
+  const { page } = review
+  const [first, ...others] = parts.filter((it) => isWhole(it, view))
+  await drag(review, view, first)
+  for (const [x1, y1, x2, y2] of others) {
+    const { x, y } = await at(page, view, (x1 + x2) / 2, (y1 + y2) / 2)
+    await page.mouse.click(x, y)
+  }
+  for (const [x1, y1, x2, y2] of parts.filter((it) => !isWhole(it, view))) {
+    // A drag must begin inside the picture.
+    const inside = [Math.max(x1, view[0] + 1), Math.max(y1, view[1] + 1), x2, y2]
+    await drag(review, view, inside)
+  }
+  await expect(stage(page).locator('[data-box]')).toHaveCount(parts.length)
+}
+
+async function auditBothSizes(review: ReviewPage, view: string) {
+  await audit(review, view)
+  await review.page.setViewportSize({ width: 820, height: 1100 })
+  await audit(review, `${view}-tablet`)
+  await review.page.setViewportSize(desktop)
+}
+
+async function teachSurface(review: ReviewPage) {
+  await chooseCheck(review.page, /^Surface/)
+  await review.button('Teach').click(long)
+  await expect(review.button('Create product')).toBeEnabled(long)
+}
+
+/** The boxes of the rendered biscuits in the two frames that the page proposes. */
+function biscuitsOf(labelFile: string): Corners[][] {
+  const { images, annotations } = JSON.parse(readFileSync(labelFile, 'utf8')) as {
+    images: { id: number }[]
+    annotations: { image_id: number; bbox: number[] }[]
+  }
+  return images.map(({ id }) =>
+    annotations
+      .filter((it) => it.image_id === id)
+      .map(({ bbox: [x, y, width, height] }) => [x, y, x + width, y + height]),
+  )
+}
+
+test('a belt is released within 30 clicks and drags of an empty node', async ({
+  node,
+  page,
+  review,
+}) => {
+  test.slow()
+  await node.cli(['render', '--belt', 'belt'])
+  const [first, second] = biscuitsOf(node.path('belt/labels.json'))
+  const frame = [0, 0, 480, 270]
+  const job = await Journey.start(page, node.url)
+  const look = (view: string) => job.uncounted(() => auditBothSizes(review, view))
+
+  await page.getByRole('textbox', { name: 'Product name' }).fill('biscuit')
+  await page.getByRole('link', { name: 'From a video of a belt' }).click()
+  const video = page.getByLabel('Video of the belt')
+  await job.uncounted(async () => {
+    await video.setInputFiles(node.path('belt/labels.json'))
+    await expect(page.getByRole('alert')).toContainText('no video')
+  })
+  await video.setInputFiles(node.path('belt/good.mjpeg'))
+  await mark(review, frame, first)
+  await job.uncounted(async () => {
+    await page.reload()
+    await expect(review.button(`Frame 1: ${first.length} parts`)).toBeVisible()
+  })
+  await look('biscuits-mark')
+  await review.button('Next frame').click()
+  await mark(review, frame, second)
+  await review.button('Follow the parts').click()
+
+  await expect(page.getByText('The whole video gives records for 24 parts.')).toBeVisible(long)
+  await expect(page.getByLabel('The parts move')).toHaveValue('right')
+  await expect(page.getByTestId('count')).toHaveText(/Count: [1-9]/)
+  await job.uncounted(() => page.getByRole('slider').press('End'))
+  await expect(page.getByTestId('count')).toHaveText('Count: 24')
+  await look('biscuits-count')
+  await review.button('See the parts').click()
+
+  await review.button('24: good').click(long)
+  await review.button('24: bad').click()
+  await look('biscuits-parts')
+  const collection = await fetch(`${node.url}v1/testsets/biscuit`)
+  expect((await collection.json()).items ?? [], 'nothing is good before a person says so').toEqual(
+    [],
+  )
+  await review.button('These 23 parts are good').click()
+  await teachSurface(review)
+  await submit(review, 'Create product')
+  await job.endJob('belt', 30)
+
+  await node.stream([], { recipe: 'biscuit', video: 'belt/mixed.mjpeg' })
+  const results = await node.results()
+  expect(results).toHaveLength(20)
+  const called = results.filter((it) => it.effective?.verdict !== 'VERDICT_PASS')
+  expect(called.length, 'four biscuits are burnt').toBeGreaterThanOrEqual(4)
+  await page.goto(`${node.url}#results?id=${called[0].id}`)
+  await expect(page.getByTestId('belt-part')).toBeVisible()
+  await review.screenshot('biscuits-result')
+})
+
+const eggs = join(dataDir, 'belts/eggs_rods.mp4')
+
+/** The model-labelled eggs of two frames. The label file has the area shrunk to 240 px, and turned to the left. */
+function eggsOf([left, top, right]: Corners): [string, Corners[]][] {
+  const file = new URL('../../models/training/belts/labels.json', import.meta.url)
+  const labels: Record<string, Corners[]> = JSON.parse(readFileSync(file, 'utf8')).eggs_rods
+  const scale = (right - left) / 240
+  return Object.entries(labels).map(([frame, boxes]) => [
+    frame,
+    boxes.map(([x1, y1, x2, y2]) => [
+      right - scale * y2,
+      top + scale * x1,
+      right - scale * y1,
+      top + scale * x2,
+    ]),
+  ])
+}
+
+test('real eggs that touch are followed and counted', async ({ node, page, review }) => {
+  test.skip(!existsSync(eggs), 'set INSPECTION_DATA to the folder that has belts/eggs_rods.mp4')
+  test.slow()
+  await Journey.start(page, node.url)
+  await page.getByRole('textbox', { name: 'Product name' }).fill('eggs')
+  await page.getByLabel('Images of good parts', { exact: true }).setInputFiles(eggs)
+  await review.button('Choose the area').click(long)
+  const area = [282, 134, 557, 345]
+  await expect(page.locator('.belt-stage:not([inert]) canvas')).toBeVisible()
+  await drag(review, [0, 0, 832, 384], area)
+  for (const [i, [frame, parts]] of eggsOf(area).entries()) {
+    await review.button(new RegExp(`^Frame ${i + 1}:`)).click()
+    await page.getByRole('slider').fill(frame)
+    await expect(page.locator('.belt-stage:not([inert]) canvas')).toBeVisible()
+    await mark(
+      review,
+      area,
+      parts.filter((it) => it[3] - it[1] > 12),
+    )
+    if (i === 0) await review.screenshot('belt-mark-en')
+  }
+  await review.button('Follow the parts').click()
+  await expect(page.getByLabel('The parts move')).toHaveValue('down', long)
+  const counted = await page.getByText(/^The whole video gives/).innerText()
+  process.stdout.write(`${counted}\n`)
+  // The truth has 76 eggs in the first 480 frames.
+  expect(Number(/\d+/.exec(counted))).toBeGreaterThanOrEqual(76)
+  if (!screenshotDir) return
+  await page.getByRole('slider').fill('40')
+  await expect(page.locator('[data-counted=true]').first()).toBeVisible()
+  await page.waitForLoadState('networkidle')
+  await review.screenshot('belt-count-en')
+  await review.button('See the parts').click()
+  await expect(page.locator('.belt-windows canvas[width="240"]').nth(35)).toBeVisible(long)
+  await review.screenshot('belt-parts-en')
+})

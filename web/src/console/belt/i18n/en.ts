@@ -1,0 +1,74 @@
+const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
+
+export const en = {
+  title: (n: number, step: string) => `Step ${n} of 4: ${step}`,
+  steps: [
+    {
+      title: 'Choose a video of the belt',
+      hint: 'Each part that passes the camera will get one record, without a trigger. Such a station counts and reviews parts, but drives no ejector.',
+    },
+    {
+      title: 'Mark the parts',
+      hint: 'Give every part a box in two frames, including the parts that the border cuts.',
+    },
+    {
+      title: 'Check the count',
+      hint: 'Each part should keep one box, which turns from yellow to blue when the part is counted.',
+    },
+    {
+      title: 'Say which parts are good',
+      hint: 'Each picture is about the part in its middle. Click a part once if it is bad, and twice to leave it out.',
+    },
+  ],
+  back: 'Back',
+  backTo: ['Choose another video', 'Back to the marks', 'Back to the count'],
+
+  video: 'Video of the belt',
+  videoHint: 'Drop a video in which 20 or more good parts pass the camera.',
+  choose: 'Choose a video',
+  reading: 'Reading the video',
+  fromCamera: 'Record with a camera',
+  anotherStation: 'Another station',
+  record: (seconds: number, camera: string) => `Record ${seconds} s with ${camera}`,
+  recordHint: 'Let the camera run freely, without a trigger, and start the belt with good parts.',
+  recording: 'Recording',
+
+  shortened: (frames: number) => `Only the first ${frames} frames of the video are used.`,
+  drawArea: 'Choose the area',
+  areaHint: 'Drag a box around the stretch of the belt on which the parts are clearly seen.',
+  markHint: 'Drag a box around the first part. After that, one click on a part is enough.',
+  frames: 'Marked frames',
+  frame: (n: number, boxes: number) => `Frame ${n}: ${parts(boxes)}`,
+  addFrame: 'Add a frame',
+  second: (at: number) => `Second ${at.toFixed(1)} of the video`,
+  isFixed: 'To choose another moment, remove the boxes.',
+  removeLatest: 'Remove the last box',
+  removeSelected: 'Remove this box',
+  removeAll: 'Remove all',
+  nextFrame: 'Next frame',
+  follow: 'Follow the parts',
+  following: 'Learning the parts, and following them through the video',
+
+  play: 'Play',
+  pause: 'Pause',
+  count: (n: number) => `Count: ${n}`,
+  recorded: (n: number) => `The whole video gives records for ${parts(n)}.`,
+  settings: {
+    direction: 'The parts move',
+    line: 'Counting line (px)',
+    width: 'Window width (px)',
+    height: 'Window height (px)',
+    maxSpeed: 'Highest speed (px per second)',
+  },
+  directions: { right: 'to the right', left: 'to the left', down: 'down', up: 'up' },
+  speedHint: (speed: number) => `In the video, the parts move at about ${speed} px per second.`,
+  apply: 'Try these settings',
+  seeParts: 'See the parts',
+  cutting: 'Cutting out the parts',
+
+  windows: 'Parts of the video',
+  labels: { good: 'good', bad: 'bad', unused: 'left out' },
+  labelled: (good: number, bad: number) => `${good} good, ${bad} bad`,
+  confirm: (n: number) => (n === 1 ? 'This part is good' : `These ${n} parts are good`),
+  storing: 'Saving the belt',
+}

@@ -1,0 +1,68 @@
+import type { en } from './en.ts'
+
+export const zh: typeof en = {
+  title: (n, step) => `第 ${n} 步（共 4 步）：${step}`,
+  steps: [
+    {
+      title: '选择传送带的视频',
+      hint: '无需触发，经过相机的每个工件都会得到一条记录。此类工位可以计数和复判，但不能驱动剔除机构。',
+    },
+    { title: '标出工件', hint: '请在两帧中为每个工件画一个方框，包括被边缘截断的工件。' },
+    { title: '检查计数', hint: '每个工件应始终只有一个方框。工件被计数后，方框由黄色变为蓝色。' },
+    {
+      title: '确认哪些是良品',
+      hint: '每张图片只针对正中的工件。单击一次标为不良品，再单击一次则不使用。',
+    },
+  ],
+  back: '返回',
+  backTo: ['选择其他视频', '返回标注', '返回计数'],
+
+  video: '传送带的视频',
+  videoHint: '请将视频拖到此处，其中应有至少 20 个良品经过相机。',
+  choose: '选择视频',
+  reading: '正在读取视频',
+  fromCamera: '用相机录制',
+  anotherStation: '其他工位',
+  record: (seconds, camera) => `用 ${camera} 录制 ${seconds} 秒`,
+  recordHint: '请让相机连续采集（不使用触发），并启动载有良品的传送带。',
+  recording: '正在录制',
+
+  shortened: (frames) => `只使用视频的前 ${frames} 帧。`,
+  drawArea: '选择区域',
+  areaHint: '请拖出一个方框，框住能看清工件的那一段传送带。',
+  markHint: '请拖出一个方框，框住第一个工件。之后单击工件即可。',
+  frames: '已标注的帧',
+  frame: (n, boxes) => `第 ${n} 帧：${boxes} 个工件`,
+  addFrame: '添加一帧',
+  second: (at) => `视频第 ${at.toFixed(1)} 秒`,
+  isFixed: '如需选择其他时刻，请先删除方框。',
+  removeLatest: '删除上一个方框',
+  removeSelected: '删除此方框',
+  removeAll: '全部删除',
+  nextFrame: '下一帧',
+  follow: '跟踪工件',
+  following: '正在学习工件，并在视频中跟踪它们',
+
+  play: '播放',
+  pause: '暂停',
+  count: (n) => `计数：${n}`,
+  recorded: (n) => `整段视频中有 ${n} 个工件得到记录。`,
+  settings: {
+    direction: '工件移动方向',
+    line: '判定线（px）',
+    width: '窗口宽度（px）',
+    height: '窗口高度（px）',
+    maxSpeed: '最高速度（px/秒）',
+  },
+  directions: { right: '向右', left: '向左', down: '向下', up: '向上' },
+  speedHint: (speed) => `视频中工件的速度约为每秒 ${speed} px。`,
+  apply: '试用这些设置',
+  seeParts: '查看工件',
+  cutting: '正在截取工件',
+
+  windows: '视频中的工件',
+  labels: { good: '良品', bad: '不良品', unused: '不使用' },
+  labelled: (good, bad) => `良品 ${good} 个，不良品 ${bad} 个`,
+  confirm: (n) => `这 ${n} 个工件是良品`,
+  storing: '正在保存传送带',
+}
