@@ -51,10 +51,10 @@ test('an open dialog does not undo a colleague’s switch to setup', async ({
   await review.open(node, { hash: 'stations/demo/aoi' })
   await review.button('Go live').click()
   for (const mode of ['live', 'setup']) {
-    await node.cli(['stations', mode, 'demo/aoi', '--by=Wang', '--reason=a new lens'])
+    await node.cli(['stations', mode, 'demo/aoi', '--reason=a new lens'])
   }
   await confirm(page, 'Go live')
-  await expect(review.dialog.getByRole('alert')).toContainText('"Wang" has meanwhile changed')
+  await expect(review.dialog.getByRole('alert')).toContainText('has meanwhile changed the mode to setup')
   expect(await node.get('v1/stations')).toHaveProperty('stations.0.mode', 'STATION_MODE_SETUP')
 })
 

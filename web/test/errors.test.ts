@@ -44,7 +44,7 @@ test.each([
 
 test.each([
   [400, { code: 3, message: 'invalid: the name is empty' }, /^the name is empty$/],
-  [412, { code: 10, message: 'store: stale: read it again' }, /^store: read it again$/],
+  [412, { code: 10, message: 'store: stale: read it again' }, /^read it again$/],
   [400, { code: 3, message: 'lot "a: invalid: b" is too long' }, /"a: invalid: b"/],
   [412, { code: 10, message: 'stale' }, /^Somebody has changed/],
   [413, {}, /^This is too large/],

@@ -79,8 +79,8 @@ const alignment =
 const alignmentInWords = (_: string, joint: string, values: string) =>
   `“${keys.align}”${joint}${values.replace('rigid', 'edges').replace('translation', 'small shift')}`
 
-/** The node puts the kind of an error before its reason, as in "invalid: the name is empty". A quoted name stays. */
-const errorKinds = /("[^"]*")|(?<=^|: )(?:invalid|refused|stale): |^exists already: /g
+/** The node puts the kind or origin of an error before its reason, as in "invalid: the name is empty". A quoted name stays. */
+const errorKinds = /("[^"]*")|(?<=^|: )(?:invalid|refused|stale): |^(?:exists already|store): /g
 
 /** For example, "the recipe lacks min_area_px" becomes "the product lacks “smallest object”". */
 export function inPageWords(message: string): string {

@@ -34,6 +34,8 @@ const maxAnswerAge = 4000
 /** How long an answer waits for its image, so that the two change together. Milliseconds. */
 const imageWait = 500
 const imageWidth = 1280
+/** The node records this name for an image of a station that has no product. */
+const noRecipe = '(none)'
 const shownRejects = 5
 const shownDefects = 3
 /** A reason with more characters gets a smaller font. */
@@ -192,7 +194,7 @@ export function RunScreen(place: Place) {
     <section className="run-screen" aria-label={t.run.title}>
       <dl className="run-job">
         <dt>{t.product}</dt>
-        <dd>{frame?.frame?.recipe || '–'}</dd>
+        <dd>{frame?.frame?.recipe.replace(noRecipe, '') || '–'}</dd>
         <dt>{t.lot}</dt>
         <dd>{frame?.frame?.lot || '–'}</dd>
       </dl>
