@@ -322,20 +322,22 @@ test('classes keep their keys, outlast a reload, and replace nobody else’s', a
       it === was ? [] : { it, key: `${i + 1}` },
     )
     await expect(tiles(review).first()).toHaveAttribute('title', name!)
+    // Without its polls, the second tab learns of the conflict only when it saves.
+    await other.page.route(/\/v1\/testsets\/caps(\?|$)/, (route) => route.abort())
     await give(other, theirs.key)
     await give(review, mine.key)
     await review.button('Done').click()
     await expect(review.dialog).toBeHidden()
     const saved = await stored()
     await other.button('Done').click()
-    // The dialog closes only if a poll has shown the conflict before.
-    await expect(
-      other.page
-        .getByText('Somebody else has given classes')
-        .or(other.button('Classes and examples'))
-        .last(),
-    ).toBeVisible()
-    await expect(other.page.getByText('Loading')).toBeHidden()
+    await expect(other.dialog).toContainText('Somebody else has changed these labels')
+    await other.page.unrouteAll()
+    await expect(other.dialog).toContainText('Somebody else has given classes')
+    await expect(tiles(other).first().locator('b')).toHaveText(mine.it)
+    await other.page.setViewportSize(page.viewportSize()!)
+    await auditConsole(other, 'labelling-classes-conflict', { quick: true })
+    await other.button('Done').click()
+    await expect(other.dialog).toBeHidden()
     expect(await stored()).toEqual(saved)
   })
 

@@ -208,7 +208,7 @@ test('objects get their classes on a sheet of crops, with one key each', async (
   await test.step('keys label the objects, and a label belongs to one object', async () => {
     const labels = scenes.flatMap((scene) => scene.kinds)
     await tiles.first().click()
-    await page.keyboard.type(labels.map((kind) => 'rt1'[kinds.indexOf(kind)]).join(''))
+    await page.keyboard.type(labels.map((kind) => kinds.indexOf(kind) + 1).join(''))
     await expect(tiles.locator('b')).toHaveText(labels)
     await expect(tiles.last().locator('canvas')).not.toHaveAttribute('width', '1')
     await audit(review, 'objects-sheet')

@@ -34,7 +34,7 @@ func TestLevelThatIsNotFoundSaysWhetherItsBoxIsFullOrEmpty(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := bottles(1, cola, ribAt(fullRow+10, 20), c.row)[0].Judge(t, bottleBox, c.tool)
-			got.Want(t, inspection.Fail, inspection.ClassEdgeNotFound)
+			got.Want(t, inspection.Fail, "edge not found")
 			if d := got.Defects[0]; d.Fill != c.fill || d.Code != c.code {
 				t.Errorf("got the fill %q and the code %q, want %q and %q", d.Fill, d.Code, c.fill, c.code)
 			}

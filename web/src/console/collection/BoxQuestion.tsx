@@ -18,8 +18,12 @@ export function BoxQuestion() {
       <p className="muted">{text.effect}</p>
       <div className="button-row end">
         <Button onClick={() => answer()}>{t.cancel}</Button>
-        <Button onClick={() => answer('defects')}>{text.defects}</Button>
-        <Button onClick={() => answer('parts')}>{text.parts}</Button>
+        <Button confirms onClick={() => answer('defects')}>
+          {text.defects}
+        </Button>
+        <Button confirms onClick={() => answer('parts')}>
+          {text.parts}
+        </Button>
       </div>
     </Dialog>
   )

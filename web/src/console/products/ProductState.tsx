@@ -17,7 +17,8 @@ export function ProductState({ product }: { product: RecipeHistory }) {
   const { active, revisions, drafts } = product
   if (isRetirement(revisions[0])) return <Status tone="neutral">{text.retired}</Status>
   if (!active && revisions.length === 0) {
-    return <Status tone="warning">{drafts.length > 0 ? text.notReleased : text.unsaved}</Status>
+    const state = drafts.length > 0 ? text.notReleased : text.unfinished.state
+    return <Status tone="warning">{state}</Status>
   }
   if (active?.loading) return <Status tone="neutral">{text.loading}</Status>
   if (!active?.ready) return <Status tone="bad">{text.notReady}</Status>

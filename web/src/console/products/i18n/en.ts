@@ -7,6 +7,7 @@ export const en = {
   none: 'There is no product yet. An engineer with access to all lines can create one.',
   unknown: (name: string) => `There is no active product “${name}”.`,
   unfinished: {
+    state: 'Unfinished',
     conflict:
       'Somebody else has changed or discarded this product, so your latest edits are not saved.',
     takeTheirs: 'Take the other version',

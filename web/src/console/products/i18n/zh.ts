@@ -6,6 +6,7 @@ export const zh: typeof en = {
   none: '还没有产品。负责所有产线的工程师可以创建产品。',
   unknown: (name) => `没有名为“${name}”的已启用产品。`,
   unfinished: {
+    state: '未完成',
     conflict: '此产品已被他人更改或放弃，因此您最近的修改未保存。',
     takeTheirs: '采用对方的版本',
     keepMine: '保留我的版本',

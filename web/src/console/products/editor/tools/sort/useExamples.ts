@@ -158,7 +158,9 @@ export function useExamples(tool: string) {
   useEffect(() => {
     const waiting = collection.images.filter(classFolders.get)
     if (!numbering.value || waiting.length === 0) return
-    const known = add(waiting.map((it) => classFolders.get(it)!))
+    // The classes' numbers reach the PLC, so they must not depend on the order in which the images are shown.
+    const folders = waiting.map((it) => classFolders.get(it)!)
+    const known = add(folders.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })))
     setTooManyFolders(!known)
     // The objects of these images are not found yet, so their region gets the class.
     const places = [
