@@ -148,24 +148,13 @@ func drawPhotoAt(sensor image.Point, file string, seed int) (image.Image, error)
 		return nil, errors.Join(fmt.Errorf("%s is no JPEG with 4:2:0 chroma", file), err)
 	}
 	chroma := image.Rectangle{Max: scene.Rect.Max.Div(2)}
+	plane := func(pixels []uint8, stride int, area image.Rectangle, jitter float64, seed int) []uint8 {
+		return photographAt(sensor, &image.Gray{Pix: pixels, Stride: stride, Rect: area}, jitter, seed).Pix
+	}
 	return &image.YCbCr{
-		Y: photographAt(sensor, &image.Gray{
-			Pix:    scene.Y,
-			Stride: scene.YStride,
-			Rect:   scene.Rect,
-		}, 2, seed).Pix,
-		Cb: photographAt(
-			sensor,
-			&image.Gray{Pix: scene.Cb, Stride: scene.CStride, Rect: chroma},
-			0,
-			seed+1000,
-		).Pix,
-		Cr: photographAt(
-			sensor,
-			&image.Gray{Pix: scene.Cr, Stride: scene.CStride, Rect: chroma},
-			0,
-			seed+2000,
-		).Pix,
+		Y:              plane(scene.Y, scene.YStride, scene.Rect, 2, seed),
+		Cb:             plane(scene.Cb, scene.CStride, chroma, 0, seed+1000),
+		Cr:             plane(scene.Cr, scene.CStride, chroma, 0, seed+2000),
 		YStride:        sensor.X,
 		CStride:        sensor.X,
 		SubsampleRatio: image.YCbCrSubsampleRatio444,

@@ -112,10 +112,11 @@ func (n *network) concat(all ...tensor) (joined tensor) {
 	return joined
 }
 
-// halves splits the channels.
-func (n *network) halves(x tensor) (first, second tensor) {
-	first = tensor{n.op("Split", attributes{"axis": 1}, x.name), x.channels / 2}
-	second = tensor{first.name + "b", first.channels}
+// split divides the channels, of which the first tensor gets the given number.
+func (n *network) split(x tensor, channels int) (first, second tensor) {
+	sizes := n.ints(int64(channels), int64(x.channels-channels))
+	first = tensor{n.op("Split", attributes{"axis": 1}, x.name, sizes), channels}
+	second = tensor{first.name + "b", x.channels - channels}
 	n.Nodes[len(n.Nodes)-1].Outputs = []string{first.name, second.name}
 	return first, second
 }
@@ -155,7 +156,7 @@ func (n *network) silu(x tensor, channels, kernel, stride int) tensor {
 
 // c2f is Ultralytics' module of that name.
 func (n *network) c2f(x tensor, channels, repeats int, shortcut bool) tensor {
-	first, last := n.halves(n.silu(x, channels, 1, 1))
+	first, last := n.split(n.silu(x, channels, 1, 1), channels/2)
 	all := []tensor{first, last}
 	for range repeats {
 		y := n.silu(n.silu(last, last.channels, 3, 1), last.channels, 3, 1)
@@ -175,7 +176,7 @@ func (n *network) upsample(x tensor) tensor {
 
 const yoloSide = 640
 
-// yolov8n returns YOLOv8n for 640 px, as Ultralytics exports it. It finds a few objects in every image.
+// yolov8n returns YOLOv8n for 640 px, as Ultralytics 8.0 to 8.3 export it. It finds a few objects in every image.
 func yolov8n() ([]byte, error) {
 	n, x := newNetwork(yoloSide)
 	x = n.c2f(n.silu(n.silu(x, 16, 3, 2), 32, 3, 2), 32, 1, true)
@@ -196,15 +197,14 @@ func yolov8n() ([]byte, error) {
 // detect adds Ultralytics' module Detect for the strides 8, 16 and 32, and returns the number of anchors.
 func (n *network) detect(levels ...tensor) (anchors int) {
 	const bins, objects = 16, 4 // bins is the length of the distribution of each side of a box.
-	var boxRows, classRows []string
+	var rows []string
 	var xs, ys, strides []float32
 	for level, x := range levels {
-		branch := func(channels int) string {
-			y := n.conv(n.silu(n.silu(x, 64, 3, 1), 64, 3, 1), channels, 1, 1, headGain)
-			return n.op("Reshape", nil, y.name, n.ints(1, int64(channels), -1))
+		branch := func(channels int) tensor {
+			return n.conv(n.silu(n.silu(x, 64, 3, 1), 64, 3, 1), channels, 1, 1, headGain)
 		}
-		boxRows = append(boxRows, branch(4*bins))
-		classRows = append(classRows, branch(networkClasses))
+		both := n.concat(branch(4*bins), branch(networkClasses))
+		rows = append(rows, n.op("Reshape", nil, both.name, n.ints(1, int64(both.channels), -1)))
 		stride := 8 << level
 		for cell := range yoloSide / stride * yoloSide / stride {
 			xs = append(xs, float32(cell%(yoloSide/stride))+0.5)
@@ -217,10 +217,12 @@ func (n *network) detect(levels ...tensor) (anchors int) {
 	for i := range steps {
 		steps[i] = float32(i)
 	}
-	sides := n.op("Reshape", nil, n.op("Concat", attributes{"axis": 2}, boxRows...), n.ints(1, 4, bins, -1))
+	all := tensor{n.op("Concat", attributes{"axis": 2}, rows...), 4*bins + networkClasses}
+	distributions, classes := n.split(all, 4*bins)
+	sides := n.op("Reshape", nil, distributions.name, n.ints(1, 4, bins, -1))
 	sides = n.op("Softmax", attributes{"axis": 1}, n.op("Transpose", attributes{"perm": []int{0, 2, 1, 3}}, sides))
 	sides = n.op("Reshape", nil, n.op("Conv", nil, sides, n.floats(steps, 1, bins, 1, 1)), n.ints(1, 4, -1))
-	before, after := n.halves(tensor{sides, 4})
+	before, after := n.split(tensor{sides, 4}, 2)
 	centres := n.floats(append(xs, ys...), 1, 2, anchors)
 	low, high := n.op("Sub", nil, centres, before.name), n.op("Add", nil, centres, after.name)
 	centre := n.op("Div", nil, n.op("Add", nil, low, high), n.floats([]float32{2}))
@@ -233,17 +235,7 @@ func (n *network) detect(levels ...tensor) (anchors int) {
 	for i := range objects { // These cells lie on the diagonal of the finest grid.
 		bias[i*anchors+(i+1)*16*(yoloSide/8+1)] = 2
 	}
-	logits := n.op(
-		"Add",
-		nil,
-		n.op("Concat", attributes{"axis": 2}, classRows...),
-		n.floats(bias, 1, networkClasses, anchors),
-	)
-	n.op(
-		"Concat",
-		attributes{"axis": 1},
-		n.op("Mul", nil, boxes, n.floats(strides, 1, anchors)),
-		n.op("Sigmoid", nil, logits),
-	)
+	scores := n.op("Sigmoid", nil, n.op("Add", nil, classes.name, n.floats(bias, 1, networkClasses, anchors)))
+	n.op("Concat", attributes{"axis": 1}, n.op("Mul", nil, boxes, n.floats(strides, 1, anchors)), scores)
 	return anchors
 }

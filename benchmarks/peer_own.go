@@ -31,8 +31,8 @@ func ownModelCase(name, title, manifest string, graph func() ([]byte, error)) pe
 			return w.prepareOwnModel(ctx, manifest, graph)
 		},
 	}
-	if cpu.X86.HasAVX512VNNI ||
-		cpu.X86.HasAVXVNNI { // Without VNNI, int8 gains less, and the figures are only reported.
+	// Without VNNI, int8 gains less, and the figures are only reported.
+	if cpu.X86.HasAVX512VNNI || cpu.X86.HasAVXVNNI {
 		c.guard = 1.3
 		c.goal = 2
 		c.beforeBar = 2.2

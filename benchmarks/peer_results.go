@@ -395,21 +395,11 @@ func (r *PeerResults) Report(w io.Writer) {
 			)
 		}
 		if b := row.bfloat16(); b.N > 0 {
-			fmt.Fprintf(
-				w,
-				"\n%s: with bfloat16 alone, the ratio is %.2f; the guard is %s.\n",
-				row.Name,
-				b.Figure,
-				b.Guard,
-			)
+			fmt.Fprintf(w, "\n%s: with bfloat16 alone, the ratio is %.2f; the guard is %s.\n",
+				row.Name, b.Figure, b.Guard)
 		}
 		if row.BeforeBar > 0 {
-			fmt.Fprintf(
-				w,
-				"\n%s: the guard over before is %.1f, because this processor has VNNI.\n",
-				row.Name,
-				row.BeforeBar,
-			)
+			fmt.Fprintf(w, "\n%s: with VNNI, the guard over before is %.1f.\n", row.Name, row.BeforeBar)
 		}
 		if row.Problem != "" {
 			fmt.Fprintf(w, "\n%s, %s: %s\n", row.Name, row.State, row.Problem)

@@ -167,7 +167,11 @@ func compare(ctx context.Context, c PeersConfig, row peerCase, result *PeerRow) 
 			return err
 		}
 	}
-	result.Notes = append(result.Notes, r.node.describe(ctx, work))
+	for _, s := range r.all {
+		if node, isNode := s.target.(*nodeTarget); isNode && (s.Name == ourColumn || s.Name == bfloat16Column) {
+			result.Notes = append(result.Notes, node.describe(ctx, s.Name, work))
+		}
+	}
 	if row.sharedMemory {
 		return r.node.checkSharedMemory(ctx)
 	}

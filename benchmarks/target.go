@@ -71,7 +71,7 @@ func newNodeTarget(ctx context.Context, n *nodeProcess, w *peerWorkload) (*nodeT
 
 // describe returns a note for the report. The note gives the model variant and batch size that the node chose, and the
 // number of images that the node saved or dropped.
-func (o *nodeTarget) describe(ctx context.Context, w *peerWorkload) string {
+func (o *nodeTarget) describe(ctx context.Context, name string, w *peerWorkload) string {
 	plan := "an unknown plan"
 	if conn, err := proto.Connect(o.GRPC, proto.DialOptions()...); err == nil {
 		defer conn.Close()
@@ -85,8 +85,8 @@ func (o *nodeTarget) describe(ctx context.Context, w *peerWorkload) string {
 	kept, _ := o.metric(ctx, "assay_images_kept_total")
 	shed, _ := o.metric(ctx, `assay_images_given_up_total{cause="queue_full",state="shed"}`)
 	return fmt.Sprintf(
-		"ours ran %s. Its recipe keeps %s: %.0f were written, and %.0f shed because the disk fell behind",
-		plan, w.keeps, kept, shed,
+		"%s ran %s. Its recipe keeps %s: %.0f were written, and %.0f shed because the disk fell behind",
+		name, plan, w.keeps, kept, shed,
 	)
 }
 

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Run `assay models optimize` on three trained models and real images (`make eval SUITE=optimize`).
 
-It prints the command's report for each model. For pcb-pair and steel, it then releases the draft, and measures the
-int8 graph beside the float graph on images that the command has not seen. The exit status is 1 if that graph is not
-offered, if it loses more than 0.5 points, or if good parts alone can calibrate one. Needs Pillow.
+It prints the command's report for each model. For pcb-pair and steel, it then measures the int8 graph in OpenVINO
+beside the float graph, on images that the command has not seen. The exit status is 1 if the int8 graph is not offered,
+if it loses more than 0.5 points, or if good parts alone can calibrate one. Needs Pillow.
 """
 
 import argparse
+import contextlib
 import csv
 import json
 import os
@@ -16,7 +17,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from PIL import Image, ImageChops
@@ -100,20 +101,32 @@ def optimize(node: ChildNode, model: str, *folders: str | pathlib.Path) -> str:
     return text
 
 
-def evaluate(node: ChildNode, home: pathlib.Path, test: Test) -> tuple[float, str]:
-    """Returns the figure in percent, and the graph that has judged the images."""
+@contextlib.contextmanager
+def node_on(home: pathlib.Path, data: str, *more: str) -> Iterator[ChildNode]:
+    settings = [f"models.dir={home}/models", f"recipes.dir={home}/recipes", "inference.measure=0s", *more]
+    with ChildNode(ASSAYD, home / data, home / "node.log", settings) as node:
+        run(BIN / "assay", "--addr", node.grpc, "status", "--wait=10m")
+        yield node
+
+
+def evaluate(node: ChildNode, home: pathlib.Path, test: Test) -> float:
+    """Returns the figure in percent."""
     run(BIN / "assay", "--addr", node.grpc, "eval", "--wait=10m", "--report", home / "report.json", *test.arguments)
-    newest = Client(node).call("results?page_size=1&simulated=SIMULATED_ONLY")["results"][0]
-    figure = 100 * test.read(json.loads((home / "report.json").read_text()))
-    return figure, newest["judgements"][0].get("variant", "")
+    return 100 * test.read(json.loads((home / "report.json").read_text()))
+
+
+def use_only_int8(home: pathlib.Path, model: str) -> None:
+    """Replaces the float graph by the command's, because a node on a busy machine might choose another variant."""
+    version = home / "models" / model / "1"
+    shutil.copyfile(next(home.glob(f"float/models/*/model.{INT8}.onnx")), version / "model.onnx")
+    manifest = version / "model.yaml"
+    manifest.write_text(re.sub(r"(?m)^golden:\n( .*\n)+", "", manifest.read_text()))
 
 
 def measure(data: pathlib.Path, home: pathlib.Path, model: str) -> bool:
     """Prints a model's figures, and returns whether its bars are met."""
     test = MODELS[model](data, home)
-    settings = [f"models.dir={home}/models", f"recipes.dir={home}/recipes", "images.min_free=0"]
-    with ChildNode(ASSAYD, home / "data", home / "node.log", settings) as node:
-        run(BIN / "assay", "--addr", node.grpc, "status", "--wait=10m")
+    with node_on(home, "float") as node:
         print(f"== {model}\n")
         report = optimize(node, model, "--good", home / "good", "--bad", home / "bad")
         if test is None:
@@ -121,12 +134,13 @@ def measure(data: pathlib.Path, home: pathlib.Path, model: str) -> bool:
         print(f"== {model}, with good parts only\n")
         if INT8 in optimize(node, model, "--good", home / "good") or INT8 not in report:
             return False
-        before, _ = evaluate(node, home, test)
-        draft = re.search(r"recipes release (\w+)", report)[1]
-        run(BIN / "assay", "--addr", node.grpc, "recipes", "release", draft, "--reason=evaluation")
-        after, graph = evaluate(node, home, test)
-    print(f"{test.metric} of {model}: {before:.2f} in float, and {after:.2f} with the graph {graph}\n")
-    return graph == INT8 and after >= before - MAX_LOSS
+        before = evaluate(node, home, test)
+    use_only_int8(home, model)
+    with node_on(home, "int8", "models.providers=[openvino:CPU]") as node:
+        after = evaluate(node, home, test)
+        newest = Client(node).call("results?page_size=1&simulated=SIMULATED_ONLY")["results"][0]
+    print(f"{test.metric} of {model}: {before:.2f} in float, and {after:.2f} in int8\n")
+    return after >= before - MAX_LOSS and newest["judgements"][0].get("variant") == "default@openvino"
 
 
 def main() -> None:

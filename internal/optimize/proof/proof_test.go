@@ -178,13 +178,8 @@ func TestNewVersionOnlyAddsVariantsWithTheirOwnGoldenSets(t *testing.T) {
 	_, version := s.run(t)
 	text := string(version[models.ManifestFile])
 	m, err := models.ParseManifest("new", []byte(text))
-	if want := []string{
-		"default",
-		"own",
-		BFloat16.Name,
-		Int8.Name,
-	}; err != nil ||
-		!slices.Equal(m.VariantNames(), want) {
+	want := []string{"default", "own", BFloat16.Name, Int8.Name}
+	if err != nil || !slices.Equal(m.VariantNames(), want) {
 		t.Fatalf("got %v and the variants %q, want %q", err, m.VariantNames(), want)
 	}
 	if m.CanProveVariant("own") || len(m.Golden.Images) > 0 || !strings.Contains(text, "A comment stays") {

@@ -5,7 +5,7 @@
 // with the next rounding, so nothing before a SiLU is rounded. ONNX Runtime does not, and runs such a graph more slowly
 // than the float graph. Attention blocks, fully connected layers and a detector's decoding all stay in float.
 //
-// The package does not know whether the result is accurate enough. Package optimize finds that out.
+// The package does not know whether the result is accurate enough. Package proof finds that out.
 package quantize
 
 import (
@@ -85,10 +85,8 @@ func (n *network) quantized(spans []span) ([]byte, error) {
 		at := slices.Index(n.inputs, c.Input)
 		name := fmt.Sprint(prefix, "input", at)
 		var change onnx.Splice
-		if isFirst := slices.IndexFunc(
-			n.layers,
-			func(o onnx.Convolution) bool { return o.Input == c.Input },
-		) == i; isFirst {
+		sharesInput := func(other onnx.Convolution) bool { return other.Input == c.Input }
+		if !slices.ContainsFunc(n.layers[:i], sharesInput) {
 			parameters := activationParameters(name, spans[at])
 			constants = append(constants, parameters...)
 			change.Before = []onnx.Node{

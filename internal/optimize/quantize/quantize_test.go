@@ -97,17 +97,8 @@ func TestExportedGraphsKeepTheirAnswers(t *testing.T) {
 
 func TestWeightsHaveSevenBitsAndAScaleForEachChannel(t *testing.T) {
 	w := onnx.Weight{Shape: []int{3, 2}, Floats: []float32{1, -0.25, 0.001, -0.003, 0, 0}}
-	if got, want := must(quantizeWeights("w", w))(t)[0].Int8s, []int8{
-		63,
-		-16,
-		21,
-		-63,
-		0,
-		0,
-	}; !slices.Equal(
-		got,
-		want,
-	) {
+	want := []int8{63, -16, 21, -63, 0, 0}
+	if got := must(quantizeWeights("w", w))(t)[0].Int8s; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	w.Floats[0] = float32(math.NaN())

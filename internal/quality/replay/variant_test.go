@@ -31,13 +31,8 @@ func (g graphRunner) PrepareVariant(
 func (graphRunner) Release(*inspection.Recipe, inspection.ModelRef) {}
 
 func (g graphRunner) CanRun(Variant) (here, elsewhere bool) {
-	return slices.Contains(
-			g.capable,
-			g.node,
-		), slices.ContainsFunc(
-			g.capable,
-			func(n string) bool { return n != g.node },
-		)
+	isOther := func(node string) bool { return node != g.node }
+	return slices.Contains(g.capable, g.node), slices.ContainsFunc(g.capable, isOther)
 }
 
 func TestAVariantIsReplayedOnlyByTheNodesThatCanRunIt(t *testing.T) {
