@@ -47,6 +47,9 @@ fi
 export ASSAY_ONNXRUNTIME_VERSION=1.31.1
 export ASSAY_ONNXRUNTIME_OWN="$ASSAY_LIBRARIES/onnxruntime/$ASSAY_ONNXRUNTIME_VERSION/libonnxruntime.so.1"
 export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
+# The Python of our scripts. It is one release behind the newest, for which ONNX Runtime has no build yet.
+ASSAY_PYTHON=python$(<"$ASSAY_ROOT/.python-version")
+export ASSAY_PYTHON
 # For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
 export ORT_DISABLE_TELEMETRY=1
 

@@ -23,4 +23,4 @@ fi
 export GOLANGCI_LINT_CACHE=$home/cache
 # The linter spends much of its time collecting garbage.
 export GOGC=400 GOMEMLIMIT=6GiB
-exec "$ASSAY_ROOT/scripts/go-tool.sh" github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.12.2 "$@"
+exec "$ASSAY_ROOT/scripts/go-tool.sh" github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.16.0 "$@"

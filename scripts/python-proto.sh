@@ -8,7 +8,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 package=clients/python/assay_camera/_proto
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-python3 -m venv "$work/venv"
+scripts/setup.sh client
+/usr/bin/python3 -m venv "$work/venv"
 "$work/venv/bin/pip" install --quiet --only-binary :all: grpcio-tools==1.62.3 'setuptools<81' # wheels for Python 3.7 to 3.12
 "$work/venv/bin/python" -m grpc_tools.protoc -I proto --python_out="$work" --pyi_out="$work" \
   assay/v1/types.proto assay/v1/inspection.proto

@@ -19,6 +19,8 @@ if [ "${1:-}" = check ]; then debian_packages+=(curl jq); fi # for the commands 
 # For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.
 if [[ "${1:-}" =~ ^(check|lint)$ ]] && ! command -v shellcheck >/dev/null; then debian_packages+=(shellcheck); fi
 if [[ "${1:-}" =~ ^(check|lint|docs|opcua|package)$ ]] && ! command -v python3 >/dev/null; then debian_packages+=(python3-venv); fi
+# The camera client's oldest libraries have no build for a newer Python than Debian's.
+if [ "${1:-}" = client ]; then debian_packages+=(python3-venv); fi
 # The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
 if [[ "${1:-}" =~ ^(test|check)$ ]] && [ -z "${CHROMIUM:-}" ]; then
   if grep -qsx ID=debian /etc/os-release; then
@@ -65,9 +67,9 @@ need_programs() {
     command -v "$program" >/dev/null || missing+=("$program")
   done
   [ ${#missing[@]} -eq 0 ] ||
-    die "not on PATH: ${missing[*]}. Install what is named (Go 1.26 or later, Node.js 20.19 or later with npm, gcc and make), then run this again."
-  node -e 'const [a, b] = process.versions.node.split(".").map(Number); process.exit(a > 20 || (a === 20 && b >= 19) ? 0 : 1)' ||
-    die "Node.js $(node --version) is too old for the tools that build the operator's page. Install 20.19 or later, then run this again."
+    die "not on PATH: ${missing[*]}. Install what is named (Go 1.27 or later, Node.js 26 or later with npm, gcc and make), then run this again."
+  node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' ||
+    die "Node.js $(node --version) is too old for the tools that build the operator's page. Install 26 or later, then run this again."
 }
 
 install_debian_packages() {

@@ -20,14 +20,17 @@ jobs:
     timeout-minutes: 90
     # Debian 12 with Go, gcc and make. make test installs the rest.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # --init reaps the children of killed nodes. Chromium and the cameras' shared memory need more than 64 MB.
       options: --init --shm-size=2g
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - uses: actions/cache@v4
         with:
           path: |

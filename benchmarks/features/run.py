@@ -111,7 +111,7 @@ def main() -> None:
     programs = [Program(pathlib.Path(args.assayd).resolve(), harness.ROOT / "clients/python")]
     if args.before:
         programs.append(Program(pathlib.Path(args.before).resolve(), args.before_client))
-    for name, program in zip(("now", "before"), programs):
+    for name, program in zip(("now", "before"), programs, strict=False):
         print(f"{name}: {version(program)}")
     print(f"{len(os.sched_getaffinity(0))} cores, load average {os.getloadavg()[0]:.2f}; CPU ms for one operation\n")
     print("| case | now | baseline | times the baseline | before | share of before | guard | state |")

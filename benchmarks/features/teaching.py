@@ -45,7 +45,7 @@ def cases(size: str) -> Iterator[Case]:
         cv2.resize(cv2.imread(str(files[0])), (BACKBONE_SIDE, BACKBONE_SIDE), interpolation=cv2.INTER_AREA)
         session = scenes.session(backbone)
         image = session.get_inputs()[0]
-        sides = zip(image.shape, (1, 3, BACKBONE_SIDE, BACKBONE_SIDE))
+        sides = zip(image.shape, (1, 3, BACKBONE_SIDE, BACKBONE_SIDE), strict=True)
         shape = [stated if isinstance(stated, int) else default for stated, default in sides]
         return session.run(None, {image.name: np.zeros(shape, np.float32 if "float" in image.type else np.uint8)})
 

@@ -2,7 +2,7 @@
 // Used with -modfile: go tool -modfile=scripts/tools/go.mod protoc-gen-go
 module github.com/assay-vision/assay/scripts/tools
 
-go 1.26
+go 1.27
 
 tool (
 	google.golang.org/grpc/cmd/protoc-gen-go-grpc

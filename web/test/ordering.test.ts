@@ -1,5 +1,5 @@
 // Properties of the page's state that must hold however the network delays, reorders and loses messages.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { shortName } from '../src/api/enums.ts'
 import type { Disposition, DispositionKind } from '../src/state/item.ts'

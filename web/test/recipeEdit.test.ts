@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as recipes from '../src/console/products/editor/recipe.ts'
 import { applyProposal, isProposed } from '../src/console/products/editor/proposal.ts'
