@@ -55,6 +55,7 @@ func beginReduction(in *instance, f *inspection.Frame) (r reduction) {
 	r.copy.Alignment = reduced.AlignmentOf(&in.recipe.Reference, f.ReferenceKey())
 	r.room = min(f.Image.Data.Len(), maxReducedBytes)
 	r.copy.LostColour = in.colour == imaging.Gray && imaging.HasColour(f.Image)
+	r.copy.Neighbours = neighboursIn(f.Image)
 	return r
 }
 

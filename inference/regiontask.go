@@ -222,7 +222,11 @@ func (c *regionCrop) Grey() (*image.Gray, error) {
 	if err := c.cut(); err != nil {
 		return nil, err
 	}
-	return c.worker.imaging.Grey(c.worker.crop)
+	grey, err := c.worker.imaging.Grey(c.worker.crop)
+	if err != nil {
+		return nil, err
+	}
+	return c.task.withoutNeighbours(grey), nil
 }
 
 func (c *regionCrop) Frame() (inspection.Pixels, inspection.Pose) {

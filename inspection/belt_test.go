@@ -27,12 +27,16 @@ func TestMarkedWindowStaysAnImageAndKeepsItsBox(t *testing.T) {
 		if got, err := WindowOf(file); got != nil || err != nil {
 			t.Errorf("%s: a plain file gives %v, %v", format, got, err)
 		}
-		marked, err := MarkWindow(file, want)
+		touching := Box{8, 0, 16, 9}
+		marked, err := MarkWindow(file, want, touching, Box{10, 0, 16, 9})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, err := WindowOf(marked); err != nil || *got != want {
 			t.Errorf("%s: got %v, %v, want %v", format, got, err, want)
+		}
+		if got := NeighboursIn(marked); len(got) != 1 || got[0] != touching {
+			t.Errorf("%s: got the neighbours %v, want only %v", format, got, touching)
 		}
 		if _, _, err := image.Decode(bytes.NewReader(marked)); err != nil {
 			t.Errorf("%s: the marked file cannot be decoded: %v", format, err)

@@ -29,6 +29,8 @@ type Frame struct {
 	Channels   int     `json:"channels"`
 	LostColour bool    `json:"lost_colour,omitempty"`
 	Patches    []Patch `json:"patches"`
+	// Neighbours is inspection.NeighboursIn of the original, if that was the window of a belt.
+	Neighbours []inspection.Box `json:"neighbours,omitempty"`
 }
 
 // Patch is a block of stored pixels. There are two kinds: a full-resolution crop of the frame (a "window"), and an

@@ -274,6 +274,7 @@ func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"local_time", Micros(f.LocalTime)},
 		{"expiry", f.Expiry},
 		{"fields", string(f.Fields)},
+		{"belt_window", windowColumn(f.Window)},
 		{"budget_ns", int64(f.Budget)},
 		{"simulated", f.Simulated},
 		{"image_format", im.Format.String()},

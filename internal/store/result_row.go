@@ -78,6 +78,7 @@ func (r *resultRow) columns() []Column {
 		{"r.local_time", TimeColumn{&f.LocalTime}},
 		{"r.expiry", &f.Expiry},
 		{"r.fields", (*string)(&f.Fields)},
+		{"r.belt_window", JSONColumn{&f.Window}},
 		{"r.budget_ns", &f.Budget},
 		{"r.simulated", &f.Simulated},
 		{"r.image_format", TextColumn{&im.Format}},

@@ -56,6 +56,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"round trip":                         roundTrip,
 		"masks and heatmaps":                 masksAndHeatmaps,
 		"the plant's fields":                 plantFields,
+		"a part's place on a belt":           beltWindow,
 		"any text":                           anyText,
 		"all or none":                        allOrNone,
 		"refusals":                           refusals,

@@ -14,6 +14,9 @@ ALTER TABLE results ADD COLUMN fields TEXT NOT NULL DEFAULT '';
 ALTER TABLE parts ADD COLUMN fields TEXT NOT NULL DEFAULT '';
 ALTER TABLE job_orders ADD COLUMN fields TEXT NOT NULL DEFAULT '';
 
+-- belt_window is inspection.BeltWindow as JSON, which says where a part lay on its belt. It is NULL for other frames.
+ALTER TABLE results ADD COLUMN belt_window TEXT;
+
 -- examined counts the parts that the search has found in the scope. It is NULL for a containment from before this
 -- migration.
 ALTER TABLE containments ADD COLUMN examined INTEGER;
