@@ -13,7 +13,7 @@ afterEach(() => void vi.unstubAllGlobals())
 async function upload(product: string, status: number) {
   vi.stubGlobal('fetch', async (_: string, { body }: { body: string }) =>
     body.includes('first')
-      ? Response.json({ message: 'no' }, { status })
+      ? Response.json({ code: 9, message: 'not now' }, { status })
       : Response.json({ leftOut: [] }),
   )
   const images = [{ result: 'first' }, { result: 'second' }]
@@ -27,14 +27,14 @@ async function upload(product: string, status: number) {
 test('a refused frame is named, and the next one is uploaded', async () => {
   expect(await upload('refused', 409)).toMatchObject({
     all: [{ image: { stored: { item: 'second' } } }],
-    rejected: ['first: no'],
+    rejected: ['first: not now'],
     error: undefined,
   })
 })
 
 test('a temporary error keeps the frames for another try', async () => {
   const { all, error, rejected } = await upload('busy', 503)
-  expect([all.filter(isDue).length, error, rejected]).toEqual([2, 'no', []])
+  expect([all.filter(isDue).length, error, rejected]).toEqual([2, 'not now', []])
 })
 
 test('a label makes a file or a setup frame an image for teaching, but no frame from the line', async () => {

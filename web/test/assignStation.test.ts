@@ -18,12 +18,12 @@ async function assign(job?: object) {
 const lot = { lot: 'A7', workOrder: 'W3', product: 'P9', expected: 500, expiry: '2029-01-31' }
 
 test('a station without a job order gets the new product', async () => {
-  expect(await assign()).toEqual({ sent: [{ recipe: 'cover', by: 'eve' }] })
+  expect(await assign()).toEqual({ sent: [{ recipe: 'cover', by: 'eve', base: 0 }] })
 })
 
 test.each(['', 'cover'])('a job order with the recipe "%s" keeps its lot', async (recipe) => {
   expect(await assign({ ...lot, recipe, by: 'mes', count: 4 })).toEqual({
-    sent: [{ ...lot, recipe: 'cover', by: 'eve' }],
+    sent: [{ ...lot, recipe: 'cover', by: 'eve', base: 4 }],
   })
 })
 

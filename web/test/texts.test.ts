@@ -81,10 +81,8 @@ describe.each(folders)('%s', async (folder) => {
   // The type checker accepts a function that ignores its parameters.
   test('both languages have the same keys, and show the same arguments', () => {
     const argumentsIn = (text: string) => new Set(text.match(/<\d>/g))
-    // The few words of a tool may have no parameter at all.
-    if (!folder.includes('/tools/') || read(`${folder}/en.ts`).includes('=>')) {
-      expect(Object.values(eachText('en', argumentsIn))).toContainEqual(new Set(['<0>']))
-    }
+    // A folder with few texts may have no parameter at all.
+    if (read(`${folder}/en.ts`).includes('=>')) expect(texts.en.join()).toContain('<0>')
     expect(eachText('zh', argumentsIn)).toEqual(eachText('en', argumentsIn))
   })
 

@@ -138,7 +138,7 @@ export function Marking({ marks, nameField, hasName, onChange, onDone }: Props) 
           {frames.length < maxFrames && <Button onClick={addFrame}>{text.addFrame}</Button>}
         </div>
         <Field
-          label={text.second(video.seconds[frame])}
+          label={text.second(video.seconds[frame].toFixed(1))}
           hint={boxes.length > 0 ? text.isFixed : undefined}
         >
           <input

@@ -178,7 +178,7 @@ function Player({ video, proposal }: Pick<Props, 'video' | 'proposal'>) {
         <input
           type="range"
           className="grow"
-          aria-label={text.second(video.seconds[frames[at].frame])}
+          aria-label={text.second(video.seconds[frames[at].frame].toFixed(1))}
           max={frames.length - 1}
           value={at}
           onChange={({ target }) => {

@@ -40,7 +40,7 @@ export const en = {
   frames: 'Marked frames',
   frame: (n: number, boxes: number) => `Frame ${n}: ${parts(boxes)}`,
   addFrame: 'Add a frame',
-  second: (at: number) => `Second ${at.toFixed(1)} of the video`,
+  second: (at: string) => `Second ${at} of the video`,
   isFixed: 'To choose another moment, remove the boxes.',
   removeLatest: 'Remove the last box',
   removeSelected: 'Remove this box',

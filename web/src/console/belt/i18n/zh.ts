@@ -34,7 +34,7 @@ export const zh: typeof en = {
   frames: '已标注的帧',
   frame: (n, boxes) => `第 ${n} 帧：${boxes} 个工件`,
   addFrame: '添加一帧',
-  second: (at) => `视频第 ${at.toFixed(1)} 秒`,
+  second: (at) => `视频第 ${at} 秒`,
   isFixed: '如需选择其他时刻，请先删除方框。',
   removeLatest: '删除上一个方框',
   removeSelected: '删除此方框',
