@@ -1,48 +1,20 @@
 // Nobody attends the run screen, so it must be right, and come back, by itself.
-import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { testWithCluster } from './support/cluster.ts'
 import { expect, test } from './support/fixtures.ts'
+import { addLamp, drawLamp, type Lamp } from './support/lamp.ts'
 import { ModbusPlc } from './support/modbus.ts'
 import { password, type AssayNode } from './support/node.ts'
 import { unbrokenShift } from './support/shift.ts'
-
-const lampRecipe = `name: lamp
-budget: 1m
-image: {size: [64, 64]}
-regions: [{name: middle, tool: light, box: [16, 16, 48, 48]}]
-tools:
-  light: {brightness: {min: 120, max: 220}}
-`
-const greys = { good: 160, bad: 80 }
-
-async function addLamp(node: AssayNode): Promise<void> {
-  for (const folder of ['recipes', 'camera']) mkdirSync(node.path(folder), { recursive: true })
-  writeFileSync(node.path('recipes/lamp.yaml'), lampRecipe)
-}
-
-let drawn = 0
-
-/** A PNG file of a lamp. No two are alike, so that none counts as the image of a frozen camera. */
-async function drawLamp(page: Page, kind: keyof typeof greys): Promise<Buffer<ArrayBuffer>> {
-  const draw = ([grey, n]: number[]) => {
-    const image = Object.assign(document.createElement('canvas'), { width: 64, height: 64 })
-    const pen = image.getContext('2d')!
-    pen.fillRect(0, 0, 64, 64) // The node refuses an image with transparent parts.
-    pen.fillStyle = `rgb(${grey + n} ${grey + n} ${grey + n})`
-    pen.fillRect(8, 8, 48, 48)
-    return image.toDataURL().split(',')[1]
-  }
-  return Buffer.from(await page.evaluate(draw, [greys[kind], drawn++]), 'base64')
-}
 
 /** Connects a camera to the station demo/sorter, and returns its trigger. */
 function startCamera(node: AssayNode, page: Page, ...flags: string[]) {
   const place = ['--line=demo', '--station=sorter', '--recipe=lamp']
   node.startClient(['stream', ...place, ...flags, '--watch', 'camera'])
-  return async (serial: string, kind: keyof typeof greys) =>
+  return async (serial: string, kind: Lamp) =>
     writeFileSync(node.path(`camera/${serial}.png`), await drawLamp(page, kind))
 }
 

@@ -3,9 +3,10 @@ import { previewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
+import { causeIn, causeOf } from '../../details/explanation.ts'
+import { CauseText } from '../../details/Reasons.tsx'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
 import { classLabelOf, formatTime, placeLabel, regionLabel } from '../../i18n/index.ts'
-import { NodeText } from '../../problems/NodeText.tsx'
 import { asDecided } from '../../state/decided.ts'
 import { faultName } from '../../state/faults.ts'
 import { parseVerdict, toReviewItem, type CalledDefect } from '../../state/item.ts'
@@ -115,7 +116,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
   )
 }
 
-/** The defects in words and the values as bars, with what failed first. */
+/** The defects and the cause in words, and the values as bars, with what failed first. */
 function Causes({ recipe, result }: { recipe: Recipe; result: Result }) {
   const { t, language } = useApp()
   const { defects, regions } = asDecided(toReviewItem(result))
@@ -125,15 +126,15 @@ function Causes({ recipe, result }: { recipe: Recipe; result: Result }) {
   const found = defects
     .filter((it) => named(it) || !failing.some(({ name }) => name === it.region))
     .map((it) => [placeLabel(t, it), named(it) || classLabelOf(it, t)].filter(Boolean).join(': '))
-  const isUnexplained = verdictOf(result) !== 'PASS' && found.length + failing.length === 0
+  const cause = result.simulated ? causeIn(result.judgements[0]) : causeOf(result)
   return (
     <>
       {[...new Set(found)].map((it) => (
         <b key={it}>{it}</b>
       ))}
-      {isUnexplained && (
+      {cause && verdictOf(result) !== 'PASS' && (
         <p>
-          <NodeText>{result.judgements[0].detail}</NodeText>
+          <CauseText cause={cause} />
         </p>
       )}
       {[...failing, ...others].map(({ name, values }) => (

@@ -42,8 +42,9 @@ export async function goLive(
 ): Promise<void> {
   await assign(station, recipe, by)
   if (!inSetup(station)) return
+  const base = station.modeRevision
   await call('POST /v1/stations/mode', {
-    body: { ...nameOf(station), mode: 'STATION_MODE_PRODUCTION', reason, by },
+    body: { ...nameOf(station), mode: 'STATION_MODE_PRODUCTION', reason, by, base },
   })
 }
 
