@@ -91,7 +91,7 @@ test('bottles get their limits from ten good ones, and their faults have names',
     await expect(page.getByText(/^111 of 111 judged/)).toBeAttached(long)
     await review.screenshot('bottles-values')
     const escapes = Number(/Missed \d+ → (\d+) of 81/.exec(outcome)![1])
-    const stopped = good.length - (await review.button(/^normal-.*: Pass/).count())
+    const stopped = good.length - (await review.button(/^normal-.* Pass$/).count())
     process.stdout.write(
       `${escapes} of 81 bad bottles pass, and ${stopped} of 30 good ones are stopped\n`,
     )

@@ -183,7 +183,7 @@ test('bad images move a level from the wrong edge', async ({ node, page, review 
     await expect(review.button('Use these limits')).toBeDisabled()
     await dialog.getByLabel('Keep the present edge').click()
     await expect(dialog).toContainText('Missed 1 → 1 of 1', long)
-    await expect(dialog.getByRole('button', { name: /^empty.png.*Missed$/ })).toBeVisible()
+    await expect(dialog.getByRole('button', { name: /^empty.png: Missed/ })).toBeVisible()
     await expect(dialog.locator('.badge.pass')).toHaveCount(0)
     await review.screenshot('editor-move-declined')
     await review.button('Cancel').click()
@@ -192,7 +192,7 @@ test('bad images move a level from the wrong edge', async ({ node, page, review 
     await audit(review, 'editor-fitted')
     await review.button('Use these limits').click()
     await expect(page.getByLabel('Edge from')).toContainText('Blue to yellow')
-    await expect(review.button(/^empty.png: Fail/)).toBeVisible()
+    await expect(review.button(/^empty.png:.* Fail$/)).toBeVisible()
   })
 
   await test.step('a check that finds nothing is named first', async () => {

@@ -208,7 +208,7 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
 
   await test.step('the filmstrip marks and filters the mistakes', async () => {
     await expect(strip).toContainText(first)
-    await expect(strip.getByRole('button', { name: /^grey-14\d.*Missed$/ })).toHaveCount(2)
+    await expect(strip.getByRole('button', { name: /^grey-14\d.*: Missed/ })).toHaveCount(2)
     await expect(strip.locator('[data-mistake] .badge.pass')).toHaveCount(0)
     await strip.getByRole('button', { name: 'grey-145' }).click()
     await auditConsole(review, 'mistakes-filmstrip')
@@ -217,7 +217,7 @@ test('mistakes are counted alike everywhere, and a newly missed image is accepte
     await field(page, 'Darkest grey level').fill('90')
     await field(page, 'Brightest grey level').fill('135')
     await expect(strip).toContainText(change)
-    await expect(strip.getByRole('listitem')).toHaveText([/Missed.*grey-95/])
+    await expect(strip.getByRole('listitem')).toHaveText([/grey-95.*Missed/])
     await review.screenshot('mistakes-edited')
   })
 

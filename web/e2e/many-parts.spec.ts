@@ -71,7 +71,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     )
     await dialog.getByRole('checkbox').uncheck()
     await review.button('Use these limits').click()
-    await expect(review.button(/^good-\d.png: Pass/)).toHaveCount(7)
+    await expect(review.button(/^good-\d.png:.* Pass$/)).toHaveCount(7)
     await expect(field(page, 'Edge deviation')).toHaveValue('5')
   })
 

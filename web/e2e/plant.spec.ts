@@ -68,7 +68,7 @@ test.use({
   viewport: desktop,
 })
 
-const gridCards = (review: ReviewPage) => review.button(/^SN-\d+$/)
+const gridCards = (review: ReviewPage) => review.button(/^SN-\d+ /)
 
 function logInAsReviewer(page: Page) {
   const json = { name: 'Anna', role: 'reviewer', lines: [] }

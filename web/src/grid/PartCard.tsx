@@ -33,13 +33,13 @@ export function PartCard({ item, span, selected, onToggle, onSeen }: Props) {
   return (
     <div className={isDone ? 'part-card done' : 'part-card'} style={{ gridColumn: `span ${span}` }}>
       <button
-        aria-label={serial}
         aria-pressed={onToggle && selected}
         style={{ gridTemplateColumns: `repeat(${span}, minmax(0, 1fr))` }}
         onClick={(event) =>
           onToggle ? onToggle(event.shiftKey) : navigate(scope.list, singleViewParams)
         }
       >
+        <span className="visually-hidden">{serial}</span>
         {defects.map((defect, i) => {
           const key = tileKey(item.id, item.result.revision, i)
           return <Tile key={key} item={item} defect={defect} onSeen={() => onSeen(key)} />

@@ -54,6 +54,8 @@ function Plot({ data, samples, scale, centre, filter, describe, draw, children }
     const isOneDay = Date.parse(data.samples.to) - Date.parse(data.samples.from) <= 25 * 3600_000
     return isOneDay ? formatClock(group.from) : formatDateTime(group.from).slice(5)
   }
+  const fullName = (group: StatsGroup) =>
+    byLot ? name(group) : formatDateTime(group.from).slice(0, data.by === 'day' ? 10 : undefined)
   return (
     <div className="line-plot">
       {scale.ticks.map((share) => (
@@ -62,7 +64,7 @@ function Plot({ data, samples, scale, centre, filter, describe, draw, children }
         </span>
       ))}
       {samples.map((group, i) => {
-        const title = `${byLot ? name(group) : formatDateTime(group.from)}: ${describe(group)}`
+        const title = `${fullName(group)}: ${describe(group)}`
         return (
           <a
             key={group.from + group.lot}
@@ -70,12 +72,12 @@ function Plot({ data, samples, scale, centre, filter, describe, draw, children }
             title={title}
             aria-label={title}
           >
-            {draw(group)}
             {i % every === 0 && (
               <span className="line-label" style={{ maxWidth: `${100 * every}%` }}>
                 {name(group)}
               </span>
             )}
+            {draw(group)}
           </a>
         )
       })}

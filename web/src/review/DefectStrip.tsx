@@ -48,11 +48,11 @@ function DefectCard({
       className="defect-card"
       data-class={defect.class}
       aria-current={isSelected}
-      aria-label={`${t.defect(index + 1)}: ${label}`}
       onClick={() => store.dispatch({ type: 'defectSelected', index })}
     >
       {/* It shows the whole key, because the digit alone decides. */}
-      <span className="defect-number">{`${index < 9 ? '⇧' : ''}${index + 1}`}</span>
+      <span className="defect-number" aria-hidden>{`${index < 9 ? '⇧' : ''}${index + 1}`}</span>
+      <span className="visually-hidden">{t.defect(index + 1)}</span>
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>

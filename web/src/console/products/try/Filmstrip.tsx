@@ -318,15 +318,17 @@ export function Sample(props: SampleProps) {
     if (current) button.current!.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }, [current])
   const outcome = [verdict && t.verdicts[verdict], mistake && text.mistake[mistake]].filter(Boolean)
-  const title = outcome.length > 0 ? `${name}: ${outcome.join(' · ')}` : name
+  const named = (facts: unknown[]) => (facts.length > 0 ? `${name}: ${facts.join(' · ')}` : name)
+  const badge = badgeText(text, label, mistake)
   return (
     <button
       ref={button}
       className="strip-sample"
-      title={[selected && text.isSelected, label && text.labels[label], title]
+      title={[selected && text.isSelected, label && text.labels[label], named(outcome)]
         .filter(Boolean)
         .join(' · ')}
-      aria-label={title}
+      // A person who controls the page by voice says what the button shows, so its name must begin with that.
+      aria-label={named([badge, verdict && t.verdicts[verdict]].filter(Boolean))}
       data-selected={selected}
       data-label={label}
       data-mistake={mistake}
@@ -338,21 +340,26 @@ export function Sample(props: SampleProps) {
       ) : (
         <QueuedImage lazy src={picture} alt="" />
       )}
-      <Badge {...{ verdict, label, mistake }} />
       <span className="strip-name">{name.split('/').at(-1)}</span>
+      <Badge {...{ verdict, mistake }} title={badge} />
     </button>
   )
 }
 
-/** Names the mistake, or else the label, or else the verdict. A label has the symbol of the verdict. */
-function Badge({ verdict, label, mistake }: Pick<SampleProps, 'verdict' | 'label' | 'mistake'>) {
-  const text = useTexts(texts)
-  const title = label && label !== 'unlabelled' ? text.labels[label] : undefined
+/** Names the mistake, or else the label. */
+function badgeText(text: (typeof texts)['en'], label?: Label, mistake?: Mistake) {
+  if (mistake) return text.mistake[mistake]
+  return label && label !== 'unlabelled' ? text.labels[label] : undefined
+}
+
+/** Shows its title, or else the verdict. A label has the symbol of the verdict. */
+function Badge(props: Pick<SampleProps, 'verdict' | 'mistake'> & { title?: string }) {
+  const { verdict, mistake, title } = props
   if (mistake) {
     return (
       <span className="badge">
         <TriangleAlert aria-hidden />
-        {text.mistake[mistake]}
+        {title}
       </span>
     )
   }
