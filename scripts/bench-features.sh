@@ -6,8 +6,8 @@
 #   BENCH_SIZES=12MP,1920x1200     other sizes of image
 #   BENCH_PHOTO=FILE               another photo
 #   BENCH_QUICK=1                  one round of each case: that it works, not how fast it is
-#   BENCH_OUT=benchmarks/results   where a run that is to be committed goes
-#   INSPECTION_DATA=DIR            has teach/fryum and teach/screw; default: ../shared/data
+#   BENCH_OUT=DIR                  where the results go; default: build/bench
+#   INSPECTION_DATA=DIR            has teach/fryum and teach/screw; see docs/reference/data-sets.md
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 guarded=84480622 # the commit to whose times the guards refer

@@ -7,10 +7,10 @@
 #   BENCH_QUICK=1                   one round, and one setting for each of mosec's runtimes: that it works, not how fast it is
 #   BENCH_DEADLINES=1               on steel-jpeg, also deadlines and a node that does not record
 #   BENCH_ROUNDS=16  BENCH_UNIT=2s  rounds, length of one turn
-#   BENCH_OUT=benchmarks/results    where a run that is to be committed goes
+#   BENCH_OUT=DIR                   where the results go; default: build/bench
 #   BENCH_PROFILES=DIR              CPU profiles of the node, for go tool pprof
 #   BENCH_CALM=COMMAND              what runs the measurement, for a machine that others use too
-#   INSPECTION_DATA=DIR             has models/yolox_nano, teach/commutator and teach/screw; default: ../shared/data
+#   INSPECTION_DATA=DIR             has models/yolox_nano, teach/commutator and teach/screw; see docs/reference/data-sets.md
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/bench-common.sh

@@ -4,8 +4,8 @@
 #
 #   CASES=first,again              only these cases
 #   BENCH_QUICK=1                  a few images and a tiny model: that it works, not how fast it is
-#   BENCH_OUT=benchmarks/results   where a run that is to be committed goes
-#   INSPECTION_DATA=DIR            has teach/capsule and teach/fryum; default: ../shared/data
+#   BENCH_OUT=DIR                  where the results go; default: build/bench
+#   INSPECTION_DATA=DIR            has teach/capsule and teach/fryum; see docs/reference/data-sets.md
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export BENCH_MOSEC=none
