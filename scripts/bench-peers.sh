@@ -10,7 +10,7 @@
 #   BENCH_OUT=DIR                   where the results go; default: build/bench
 #   BENCH_PROFILES=DIR              CPU profiles of the node, for go tool pprof
 #   BENCH_CALM=COMMAND              what runs the measurement, for a machine that others use too
-#   INSPECTION_DATA=DIR             has models/yolox_nano, teach/commutator and teach/screw; see docs/reference/data-sets.md
+#   INSPECTION_DATA=DIR             has models/yolox_nano, teach/commutator and teach/screw
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/bench-common.sh

@@ -3,7 +3,7 @@
 # magnetic tiles (anomaly), each with the frames/s that were served and those of ONNX Runtime alone. JSON and PNG of
 # each table stay in build/eval.
 #
-# The sets are looked for in $INSPECTION_DATA, else ../shared/data. For one that is absent, rendered data are judged
+# The sets are looked for in $INSPECTION_DATA. For one that is absent, rendered data are judged
 # instead. The anomaly model is taught first. The others are those in build/models (as models/training writes them),
 # then those that ship. If a table cannot be made, the exit status is 1.
 #

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Turn a split of the magnetic tiles into what `assay eval` reads, in MVTec AD's form.
 
-    models/training/magnetic_tile.py --data ../shared/data/magnetic_tile --split test --out build/magnetic-tile-test
+    models/training/magnetic_tile.py --data $INSPECTION_DATA/magnetic_tile --split test --out build/magnetic-tile-test
 
 writes into --out:
     images/test/good/NAME.jpg                the normal tiles (MT_Free)
@@ -18,7 +18,6 @@ import sys
 from collections import defaultdict
 
 NORMAL = "MT_Free"
-
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -51,7 +50,6 @@ def main() -> None:
         counts[kind] += 1
     kinds = ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items()))
     print(f"{args.out}: {sum(counts.values())} images; {kinds}")
-
 
 if __name__ == "__main__":
     main()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Turn a part of X-SDD (hot-rolled steel strip, seven kinds of defect) into what `assay eval` reads.
 
-    models/training/x_sdd.py --data ../shared/data/x_sdd --split val --out build/x-sdd-val
+    models/training/x_sdd.py --data $INSPECTION_DATA/x_sdd --split val --out build/x-sdd-val
 
 writes into --out:
     images/CLASS/NAME.png    the images, as they are; a class is named as the set names it
@@ -35,7 +35,6 @@ classes:
   "*": {{review_at: {review_at}, reject_at: {reject_at}}}
 """
 
-
 def chosen(data: pathlib.Path, split: str, seed: int):
     """The lines of a split, in the order of its file."""
     listed = data / ("test.txt" if split == "test" else "train.txt")
@@ -54,7 +53,6 @@ def chosen(data: pathlib.Path, split: str, seed: int):
     for name in sorted(classes):
         val.update(draw.sample(sorted(classes[name]), max(1, len(classes[name]) // VAL_EVERY)))
     return [line for line in lines if (line in val) == (split == "val")]
-
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -93,7 +91,6 @@ def main() -> None:
         f"{args.out}: {len(lines)} images and a recipe; "
         + ", ".join(f"{n} {name}" for name, n in sorted(counts.items()))
     )
-
 
 if __name__ == "__main__":
     main()

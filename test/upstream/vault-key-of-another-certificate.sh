@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # version:  Vault 2.0.1 (conda-forge)
 # expected: two templates of Vault Agent that ask for the same certificate, one for the certificate and one for its key,
-# write a pair seen:     with pkiCert each template gets a certificate of its own: the key is another one's. With secret
-# they are a pair follows:  write certificate and key into one file with one template. A server that is given the two
-# files does not start.
+#           write a pair
+# seen:     with pkiCert each template gets a certificate of its own: the key is another one's. With secret they are a pair
+# follows:  write certificate and key into one file with one template. A server that is given the two files does not start.
 set -euo pipefail
 dir=$(mktemp -d); pids=(); trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$dir"' EXIT; cd "$dir"
 
