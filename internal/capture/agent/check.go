@@ -187,7 +187,7 @@ func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 	if err := s.Connect(connecting); err != nil {
 		return noNodeError(cmp.Or(s.Connected(), err))
 	}
-	if err := checkRecipe(s, c.cam.Recipe); err != nil {
+	if err := cmp.Or(checkRecipe(s, c.cam.Recipe), c.cam.checkTriggerOverBelt(s)); err != nil {
 		return err
 	}
 	if err := c.cam.checkDelay(s); err != nil {
@@ -202,6 +202,9 @@ func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 			return err
 		}
 		defer frame.Image.Data.Release()
+	}
+	if _, b := s.Belt(""); b != nil && c.cam.traits().freeRunning {
+		return c.searchBelt(ctx, s, frame.Image)
 	}
 	return c.inspect(ctx, s, inspection.Frame{
 		Image:     frame.Image,

@@ -82,10 +82,15 @@ func (s *agentFixture) answer(request *assayv1.InspectRequest) *assayv1.InspectR
 	switch m := request.Message.(type) {
 	case *assayv1.InspectRequest_Hello:
 		terms := &assayv1.RecipeSummary{Name: m.Hello.Recipe, Ready: true, Budget: durationpb.New(time.Hour)}
+		terms.Belt = testBelts[m.Hello.Recipe]
 		response.Message = &assayv1.InspectResponse_Welcome{
 			Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeSummary{terms}},
 		}
 	case *assayv1.InspectRequest_Frame:
+		if m.Frame.ForBoxes {
+			response.Message = &assayv1.InspectResponse_Boxes{Boxes: boxesFor(m.Frame.Header)}
+			break
+		}
 		s.records[m.Frame.Header.Recipe]++
 		s.views.Store(m.Frame.Header.Recipe, m.Frame.Header.View)
 		response.Message = &assayv1.InspectResponse_Answer{Answer: &assayv1.Answer{

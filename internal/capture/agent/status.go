@@ -177,7 +177,8 @@ func (r *runner) status() CameraStatus {
 		s.Forgotten = stats.DiscardedReports
 		err := stream.Connected()
 		if s.Connected = err == nil; s.Connected {
-			s.NodeProblem = errorText(cmp.Or(checkRecipe(stream, s.Recipe), r.cam.checkDelay(stream)))
+			s.NodeProblem = errorText(cmp.Or(
+				checkRecipe(stream, s.Recipe), r.cam.checkTriggerOverBelt(stream), r.cam.checkDelay(stream)))
 		} else if s.State != Ended {
 			s.NodeProblem = noNodeError(err).Error()
 		}
@@ -191,14 +192,18 @@ func (r *runner) fault() string {
 	in := r.input.Load()
 	now := camera.LiveStats{State: r.state, Detail: errorText(r.problem)}
 	r.mu.Unlock()
+	var unsuited error
+	if s := r.stream.Load(); s != nil {
+		unsuited = r.cam.checkTriggerOverBelt(s)
+	}
 	switch {
 	// A reload has stopped the camera. Its stream stays open only to deliver the last frames.
 	case r.retired.Err() != nil:
 		return string(Stopped)
 	case now.State != "":
 		return now.Fault()
-	case r.hasTriggerOverBelt():
-		return triggerOverBelt
+	case unsuited != nil:
+		return unsuited.Error()
 	case in.stats != nil:
 		return in.stats().Fault()
 	}
