@@ -116,18 +116,24 @@ func (p *Picture) Window(b *inspection.Belt, part Part, videoTime time.Duration)
 	if err := jpeg.Encode(&file, window, &jpeg.Options{Quality: windowQuality}); err != nil {
 		return inspection.Image{}, err
 	}
-	margin := partMargin * min(part.Box.W(), part.Box.H())
+	inWindow := func(box inspection.Box, margin float64) inspection.Box {
+		return inspection.Box{
+			X1: min(max(math.Round(box.X1-margin-origin.X), 0), width),
+			Y1: min(max(math.Round(box.Y1-margin-origin.Y), 0), height),
+			X2: min(max(math.Round(box.X2+margin-origin.X), 0), width),
+			Y2: min(max(math.Round(box.Y2+margin-origin.Y), 0), height),
+		}
+	}
+	var others []inspection.Box
+	for _, box := range part.Others {
+		others = append(others, inWindow(box, 0))
+	}
 	marked, err := inspection.MarkWindow(file.Bytes(), inspection.BeltWindow{
-		Part: inspection.Box{
-			X1: max(math.Round(part.Box.X1-margin-origin.X), 0),
-			Y1: max(math.Round(part.Box.Y1-margin-origin.Y), 0),
-			X2: min(math.Round(part.Box.X2+margin-origin.X), width),
-			Y2: min(math.Round(part.Box.Y2+margin-origin.Y), height),
-		},
+		Part:      inWindow(part.Box, partMargin*min(part.Box.W(), part.Box.H())),
 		Origin:    origin,
 		Cut:       part.Cut || part.Box.W() > width || part.Box.H() > height,
 		VideoTime: videoTime,
-	})
+	}, others...)
 	return jpegImage(marked, b.WindowSize), err
 }
 

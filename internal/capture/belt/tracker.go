@@ -36,6 +36,8 @@ type Part struct {
 	ID  int            // ID is that of the part's Track.
 	Box inspection.Box // Box is in px of the camera's frame.
 	Cut bool           // Cut is true if the border of the belt's box hides some of the part.
+	// Others has the boxes of the other parts in view, so that their codes are not taken for this part's.
+	Others []inspection.Box
 }
 
 // Track is a part that is being followed.
@@ -262,7 +264,13 @@ func (t *Tracker) noteUnjudged(k *track) {
 }
 
 func (t *Tracker) partOf(k *track) Part {
-	return Part{ID: k.id, Box: t.boxOf(k.extent), Cut: k.isCut()}
+	part := Part{ID: k.id, Box: t.boxOf(k.extent), Cut: k.isCut()}
+	for _, o := range t.tracks {
+		if o != k && !k.showsSamePart(o) {
+			part.Others = append(part.Others, t.boxOf(o.extent))
+		}
+	}
+	return part
 }
 
 // start begins new tracks.
