@@ -58,7 +58,7 @@ test('real bottles are counted within 25 clicks of an empty node', async ({
     await expect(dialog).toContainText('the size of a part is not checked')
     await dialog.getByLabel('Name of class 1').fill('bottle')
     await page.keyboard.press('Enter')
-    await expect(button('Give the class bottle')).toBeVisible()
+    await expect(button('Give the class bottle, key 1')).toBeVisible()
   })
 
   await test.step('a box can be moved, resized, deleted, and brought back', () =>

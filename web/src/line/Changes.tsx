@@ -66,7 +66,7 @@ export function Marks(props: {
           className="line-mark"
           style={style}
           title={title}
-          aria-label={title}
+          aria-label={events.length > 1 ? `${t.changes.title} ${events.length}: ${title}` : title}
           onClick={() => props.onOpen(events)}
         >
           <Icon kind={kinds.size === 1 ? events[0].kind : ''} />

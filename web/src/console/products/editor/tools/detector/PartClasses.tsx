@@ -27,7 +27,7 @@ export function PartClasses({ classes, current, countOf, onChosen, onRenamed, on
         <div key={name} className="field">
           <button
             className="button-secondary"
-            aria-label={text.useClass(name)}
+            aria-label={text.useClass(name, classKeys[i])}
             aria-pressed={name === current}
             style={{ borderInlineStartColor: colourOf(i) }}
             onClick={() => onChosen(name)}

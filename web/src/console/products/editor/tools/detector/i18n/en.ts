@@ -85,7 +85,7 @@ export const en = {
   zoomOut: 'Zoom out',
   classes: 'Classes',
   className: (n: number) => `Name of class ${n}`,
-  useClass: (name: string) => `Give the class ${name}`,
+  useClass: (name: string, key: string) => `Give the class ${name}, key ${key}`,
   addClass: 'Add a class',
   oneSize: 'All boxes have one size, so the size of a part is not checked.',
   images: 'Images',

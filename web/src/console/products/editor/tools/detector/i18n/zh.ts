@@ -82,7 +82,7 @@ export const zh: typeof en = {
   zoomOut: '缩小',
   classes: '类别',
   className: (n) => `类别 ${n} 的名称`,
-  useClass: (name) => `指定类别 ${name}`,
+  useClass: (name, key) => `指定类别 ${name}，按键 ${key}`,
   addClass: '添加类别',
   oneSize: '所有方框大小相同，因此不检查工件的尺寸。',
   images: '图像',
