@@ -37,6 +37,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/beltteach"
 	"github.com/assay-vision/assay/internal/teach/collection"
 	"github.com/assay-vision/assay/internal/teach/thresholds"
 	"github.com/assay-vision/assay/models"
@@ -67,6 +68,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		addon.New(addon.Deps{Plant: plant}).Feature(),
 		teach.New(teach.Deps{Models: noModels}).Feature(),
 		optimize.New(optimize.Deps{Catalog: noPlant{}, Models: noModels}).Feature(),
+		beltteach.New(beltteach.Deps{Log: log}).Feature(),
 		editor.New(editor.Deps{}).Feature(),
 		draftservice.Feature(st, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),

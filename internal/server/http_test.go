@@ -133,7 +133,7 @@ func TestHTTPResults(t *testing.T) {
 		"/v1/results/" + unknownID:            {404, "not found"},
 		"/v1/results/" + unknownID + "/image": {404, "not found"},
 		"/v1/results/..%2f..%2fetc/image":     {400, "32 hexadecimal digits"},
-		"/v1/results?" + longQuery("serial"):  {400, "at most 8192 are allowed"},
+		"/v1/results?" + longQuery("serial"):  {400, "at most 40960 are allowed"},
 	} {
 		resp, body := ts.get(t, path)
 		if resp.StatusCode != want.status || !strings.Contains(body, want.text) {
@@ -155,7 +155,7 @@ func TestHTTPResults(t *testing.T) {
 
 const unknownID = "00000000000000000000000000000000"
 
-func longQuery(name string) string { return name + "=" + strings.Repeat("x", 10_000) }
+func longQuery(name string) string { return name + "=" + strings.Repeat("x", 50_000) }
 
 func TestHTTPImage(t *testing.T) {
 	ts := startServer(t, nil)

@@ -147,15 +147,14 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	}
 	c.sendFrame(4, []byte("x"))
 	answer := c.recvAnswer()
-	if answer.GetRecorded() || answer.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED ||
-		!strings.Contains(answer.GetJudgement().GetDetail(), "job order") {
-		t.Errorf("got %v, want a frame without any recipe refused", answer)
+	if !answer.GetRecorded() || answer.GetVerdict() != assayv1.Verdict_VERDICT_UNDETERMINED {
+		t.Errorf("got %v, want a frame without any recipe recorded as not judged", answer)
 	}
 	var got []string
 	for _, job := range ts.pipeline.receivedJobs() {
 		got = append(got, job.Frame.Lot+"/"+job.Frame.WorkOrder+"/"+job.Frame.Recipe)
 	}
-	if want := []string{"L1//pcb", "L2/W2/pcb", "own/W2/pcb"}; !slices.Equal(got, want) {
+	if want := []string{"L1//pcb", "L2/W2/pcb", "own/W2/pcb", "//" + inspection.NoRecipe}; !slices.Equal(got, want) {
 		t.Errorf("got frames of %q, want %q", got, want)
 	}
 	// A camera that names its own recipe is not told the job order's recipe.

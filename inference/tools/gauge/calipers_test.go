@@ -128,7 +128,7 @@ func TestReflectionInAnOverfilledBottleIsNoLevel(t *testing.T) {
 	overfilled.Judge(t, sceneRegion, strings.Replace(levelGauge, "[150, 250]", "[0, 255]", 1)).
 		Want(t, inspection.Pass, "")
 	overfilled.Judge(t, sceneRegion, propose(t, darkPart(liquid(0)), levelGauge)).
-		Want(t, inspection.Fail, "do not begin in the grey levels")
+		Want(t, inspection.Fail, "the level is too high")
 }
 
 func TestDistanceToAPaleLiquidMustBeginInTheAir(t *testing.T) {

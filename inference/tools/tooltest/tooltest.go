@@ -62,10 +62,11 @@ func (r Ruling) Number(name string) float64 {
 	return math.NaN()
 }
 
-// Want checks the verdict, and that its explanation contains detail.
+// Want checks the verdict, and that its explanation contains detail or that a defect has that class.
 func (r Ruling) Want(t testing.TB, verdict inspection.Verdict, detail string) {
 	t.Helper()
-	if r.Verdict != verdict || !strings.Contains(r.Detail, detail) {
+	hasClass := slices.ContainsFunc(r.Defects, func(d inspection.Defect) bool { return d.Called && d.Class == detail })
+	if r.Verdict != verdict || !hasClass && !strings.Contains(r.Detail, detail) {
 		t.Errorf("got %v (%s) with %v, want %v (%s)", r.Verdict, r.Detail, r.Regions[0].Values, verdict, detail)
 	}
 }
