@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/marks"
 )
 
@@ -24,6 +25,11 @@ func (s *ResultService) handleMarked(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *ResultService) renderMarked(r *http.Request) ([]byte, error) {
+	// parseBoxCrop reads the values, but would overlook a misspelt name.
+	known := httpjson.Parameter{Set: func(string) error { return nil }}
+	if err := (httpjson.Parameters{"box": known, "width": known}).Read(r.URL.RawQuery); err != nil {
+		return nil, err
+	}
 	crop, err := parseBoxCrop(r)
 	if err != nil {
 		return nil, err
