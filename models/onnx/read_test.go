@@ -261,3 +261,18 @@ func TestASuppressionInsideABranchIsChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyABranchThatQuantisesHidesItsWeights(t *testing.T) {
+	for inner, want := range map[Operator]bool{
+		{Name: "Relu"}:             true,
+		{Name: "DequantizeLinear"}: false,
+		{Name: "QLinearConv"}:      false,
+		{Name: "DequantizeLinear", Domain: "com.microsoft"}: false,
+	} {
+		branch := nodeOf("If", "", "any", "y", body(6, nodeOf(inner.Name, inner.Domain, "w", "kept")))
+		file := append(body(7, nodeOf("DequantizeLinear", "", "x", "any"), branch), opset...)
+		if m, err := Read(file); err != nil || HasSevenBitWeights(file, m) != want {
+			t.Errorf("%+v: got the error %v, or not %v", inner, err, want)
+		}
+	}
+}

@@ -1,14 +1,16 @@
 package onnx
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // HasSevenBitWeights reports whether all int8 weights of a graph are small enough for kernels that add pairs of products
 // in 16 bits. Unlike Int8CannotSaturate, it looks only at the values, for a runtime that fuses DequantizeLinear with
 // the next operator. It is true for a graph without quantised weights, and false for weights of uint8, whose range
 // depends on their zero point. Read must have validated the file.
 func HasSevenBitWeights(file []byte, m *Model) bool {
-	isNested := len(m.Functions) > 0 || slices.ContainsFunc([]string{"If", "Loop", "Scan"}, m.Uses)
-	if isNested && (m.Uses("DequantizeLinear") || m.Uses("QuantizeLinear")) {
+	if len(m.Functions) > 0 && (m.Uses("DequantizeLinear") || m.Uses("QuantizeLinear")) {
 		return false
 	}
 	fields := graphFields(file)
@@ -30,9 +32,21 @@ func HasSevenBitWeights(file []byte, m *Model) bool {
 			return constants[inputs[0]] != nil
 		case op == "ConvInteger":
 			return true
+		case op == "If" || op == "Loop" || op == "Scan":
+			return mayQuantize(f.body)
 		}
 		return takesWeights && at[0] < len(inputs) && exceedsSevenBits(constants[inputs[at[0]]])
 	})
+}
+
+// mayQuantize reports whether the name of an 8-bit operator occurs anywhere in an encoded node with its subgraphs.
+func mayQuantize(node []byte) bool {
+	for op := range int8Weights {
+		if bytes.Contains(node, []byte(op)) {
+			return true
+		}
+	}
+	return bytes.Contains(node, []byte("ConvInteger"))
 }
 
 // exceedsSevenBits reports whether an encoded TensorProto may have 8-bit values beyond maxExactWeight.

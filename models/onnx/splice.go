@@ -48,13 +48,14 @@ func Rewire(file []byte, m *Model, changes map[string]Splice, weights []Weight) 
 		}
 		return nil
 	})
-	const freeInitializers = 4 // Before this version of the format, each initialiser had to be an input too.
-	rest = appendVarint(rest, modelIRVersionField, int(max(m.IR, freeInitializers)))
 	for _, domain := range domains {
 		opset := appendString(nil, opsetDomainField, domain)
 		rest = appendBytes(rest, modelOpsetImportField, appendVarint(opset, opsetVersionField, 1))
 	}
-	return appendGraph(rest, withoutUnusedConstants(graphFields(spliced), m), weights, nil), err
+	const freeInitializers = 4 // Before this version of the format, each initialiser had to be an input too.
+	version := appendVarint(nil, modelIRVersionField, int(max(m.IR, freeInitializers)))
+	// The opsets come last, because OpenVINO recognises an ONNX file only if its first three fields differ.
+	return append(appendGraph(version, withoutUnusedConstants(graphFields(spliced), m), weights, nil), rest...), err
 }
 
 // withoutUnusedConstants joins the fields of a graph. It leaves out the constants and Identity nodes that nothing reads.
