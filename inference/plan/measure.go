@@ -25,9 +25,12 @@ const (
 	// maxRounds limits how many times each setting is run. Only very fast models reach this limit.
 	maxRounds         = 50
 	minRoundsDuration = 200 * time.Millisecond
-	// longRoundsDuration limits the time spent profiling one batch size on a GPU. The limit applies only after minRuns
-	// runs have been timed.
+	// longRoundsDuration limits the time spent profiling one batch size, once minRuns runs have been timed. On a CPU,
+	// where other programs disturb the runs, the limit applies only to the settings whose times are steady.
 	longRoundsDuration = 500 * time.Millisecond
+	// maxSteadySpread is the fraction by which the median of steady times may exceed the fastest. It is half of the
+	// gain for which a variant or a further thread is chosen.
+	maxSteadySpread = minVariantGain / 2
 )
 
 // measure benchmarks the model with each setting in the search space. It tries ever larger batches, until throughput
@@ -138,10 +141,11 @@ func runInterleaved(ctx context.Context, series []Setting, size int, cpu bool, b
 		if round > minRounds && time.Since(start) > minRoundsDuration {
 			break
 		}
-		if !cpu && round > minRuns && time.Since(start) > longRoundsDuration {
-			break
-		}
+		isLong := round > minRuns && time.Since(start) > longRoundsDuration
 		for i, setting := range series {
+			if isLong && (!cpu || isSteady(setting, times[i])) {
+				continue
+			}
 			took, err := b.Run(ctx, withBatch(setting, size))
 			switch {
 			case err == nil && round > 0:
@@ -154,4 +158,14 @@ func runInterleaved(ctx context.Context, series []Setting, size int, cpu bool, b
 		}
 	}
 	return times, nil
+}
+
+// isSteady reports whether further runs would hardly change a setting's median. Other programs can only slow a run
+// down, so a median near the fastest run is undisturbed.
+func isSteady(s Setting, times []time.Duration) bool {
+	if len(times) < minRuns*s.Callers {
+		return false
+	}
+	p := summarize(s, times)
+	return float64(p.Median) <= (1+maxSteadySpread)*float64(p.Fastest)
 }

@@ -333,3 +333,29 @@ func TestPreferredVariantIsChosenWithinTheNoise(t *testing.T) {
 		}
 	}
 }
+
+func TestLongRunsEndOnceTheirTimesAreSteady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disturbed := Setting{Variant: "default", Threads: 2, Callers: 1, Batch: 1}
+		b := &fakeRunner{}
+		b.law = func(s Setting) time.Duration {
+			if s == disturbed {
+				return time.Duration(50+10*b.runs[s]) * ms
+			}
+			return 60 * ms
+		}
+		p, err := planner(t, "").Measure(t.Context(), Key{}, twoCores(), b)
+		if err != nil || !p.Complete || len(p.Surface) != 3 {
+			t.Fatalf("got %+v, %v; want a complete plan of three settings", p, err)
+		}
+		for _, q := range p.Surface {
+			want := minRuns * q.Callers
+			if q.Setting == disturbed {
+				want = minRounds
+			}
+			if q.Runs != want {
+				t.Errorf("%+v was timed %d times, want %d", q.Setting, q.Runs, want)
+			}
+		}
+	})
+}
