@@ -39,7 +39,7 @@ func TestStatusReportsDrift(t *testing.T) {
 				prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})),
 		}
 		ref := inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}
-		l := &loadedModel{ref: ref, cpu: &replica{device: new(device), session: s}, aliasing: new(aliasingMonitor)}
+		l := &loadedModel{ref: ref, cpu: newReplica(new(device), "default", s), aliasing: new(aliasingMonitor)}
 		l.placement.Store(&placement{})
 		e := &Engine{
 			loaded: map[string]*loadedModel{"d": l},

@@ -234,7 +234,11 @@ func (e *Engine) planOn(ctx context.Context, l *loadedModel, d *device, remeasur
 		return p, nil
 	}
 	return detach(ctx, d, func(ctx context.Context) (plan.Plan, error) {
-		return e.profileVariants(ctx, l, d)
+		p, fastest, err := e.profileVariants(ctx, l, d, "")
+		if err == nil {
+			fastest.close()
+		}
+		return p, err
 	}, func(plan.Plan) {})
 }
 
@@ -265,6 +269,18 @@ func (l *loadedModel) preferredVariant(d *device) string {
 	}
 	return ""
 }
+
+// settledVariant returns the variant that a model runs without a comparison of its graphs, or "". That is the int8 graph
+// of a taught model on the CPU, for whose speed teaching has chosen the grade and the budget. Loading and timing the
+// float graph as well would take most of the time of the load.
+func (l *loadedModel) settledVariant(d *device) string {
+	if !l.isTaught() || slices.ContainsFunc(l.variantsOn(d), l.usesOpenVINO) {
+		return ""
+	}
+	return l.preferredVariant(d)
+}
+
+func (l *loadedModel) isTaught() bool { return len(l.source.Manifest.Training.Images) > 0 }
 
 // likelyFastest returns the variant to run if the node is too busy to measure any. A variant for OpenVINO exists
 // because it was faster on some node, and a busy node needs it most.

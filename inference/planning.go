@@ -62,7 +62,12 @@ func (e *Engine) openFastest(ctx context.Context, l *loadedModel, d *device) (*r
 		log.Warn("the graph of the cached plan no longer gives the golden answers; the model is profiled again",
 			"error", err)
 	}
-	p, err := e.profileVariants(ctx, l, d)
+	p, fastest, err := e.profileVariants(ctx, l, d, l.settledVariant(d))
+	if err == nil && d.isCPU() && l.isTaught() {
+		defer fastest.close() // Until then, the session that is opened below can share its backbone.
+	} else if err == nil {
+		fastest.close()
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
@@ -110,10 +115,7 @@ func (e *Engine) openFirstOf(
 	preferred string,
 ) (*replica, error) {
 	refused := l.rejectUnproven(d)
-	if i := slices.Index(variants, preferred); i > 0 {
-		variants = slices.Concat(variants[i:], variants[:i])
-	}
-	for _, variant := range variants {
+	for _, variant := range startingAt(variants, preferred) {
 		r, err := e.openVerified(ctx, l, d, variant, false, true)
 		if err == nil {
 			r.rejected = refused.list
@@ -282,9 +284,13 @@ func (e *Engine) runWarmUp(ctx context.Context, d *device, threads int, run func
 }
 
 // profileVariants finds the fastest settings for a model on a device. It times every variant that gives the expected
-// outputs for the model's test images. If there is no such variant, the error wraps inspection.ErrGolden. No session is
-// left open.
-func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device) (plan.Plan, error) {
+// outputs for the model's test images. If there is no such variant, the error wraps inspection.ErrGolden.
+// The variant `settled`, if there is one, is tried first, and the others are left out if it passes.
+//
+// The fastest variant stays open, and the caller must close it. No session is left open after an error.
+func (e *Engine) profileVariants(
+	ctx context.Context, l *loadedModel, d *device, settled string,
+) (p plan.Plan, fastest *replica, err error) {
 	space := plan.SearchSpace{
 		Cores:   d.batcher.config.Workers,
 		Batches: l.source.Manifest.BatchSizes,
@@ -294,11 +300,13 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 	var opened []*replica
 	defer func() {
 		for _, r := range opened {
-			r.close()
+			if r != fastest {
+				r.close()
+			}
 		}
 	}()
 	refused := l.rejectUnproven(d)
-	for _, variant := range l.variantsOn(d) {
+	for _, variant := range startingAt(l.variantsOn(d), settled) {
 		if len(opened) > 0 && strings.HasSuffix(opened[0].graph, inOpenVINO) && !l.usesOpenVINO(variant) {
 			continue // The settings ask for OpenVINO, and it can run the model.
 		}
@@ -307,34 +315,42 @@ func (e *Engine) profileVariants(ctx context.Context, l *loadedModel, d *device)
 			continue
 		}
 		if err != nil {
-			return plan.Plan{}, err
+			return p, nil, err
 		}
 		opened = append(opened, r)
 		x.graphs[variant] = r.session
 		space.Variants = append(space.Variants, variant)
 		space.Batches = intersectSizes(space.Batches, r.session.BatchSizes())
+		if variant == settled {
+			break
+		}
 	}
 	space.Refused = refused.list
 	space.Preferred = l.preferredVariant(d)
 	if len(space.Variants) == 0 {
-		return plan.Plan{}, refused.err
+		return p, nil, refused.err
 	}
 	if len(space.Batches) == 0 {
-		return plan.Plan{}, fmt.Errorf(
+		return p, nil, fmt.Errorf(
 			"%w: the graphs have no batch size in common: export them alike, or take one out of variants",
 			inspection.ErrInvalid,
 		)
 	}
-	var err error
 	if x.input, err = e.profilingInput(l.source, l, x.graphs[space.Variants[0]]); err != nil {
-		return plan.Plan{}, err
+		return p, nil, err
 	}
 	e.setLoadStep(l.source, "it is being profiled once, to find its fastest settings on this machine")
-	p, err := e.planner.Measure(ctx, e.planKey(l.ref.Digest, l, d), space, x)
-	if err == nil {
-		e.planner.Share(p, e.planKey(l.source.Structure(), l, d))
+	if p, err = e.planner.Measure(ctx, e.planKey(l.ref.Digest, l, d), space, x); err != nil {
+		return p, nil, err
 	}
-	return p, err
+	e.planner.Share(p, e.planKey(l.source.Structure(), l, d))
+	return p, opened[slices.Index(space.Variants, p.Choice.Throughput.Variant)], nil
+}
+
+// startingAt rotates a list of variants so that it starts with `first`, if it contains that variant.
+func startingAt(variants []string, first string) []string {
+	i := max(slices.Index(variants, first), 0)
+	return slices.Concat(variants[i:], variants[:i])
 }
 
 // cachedPlan returns the model version's own plan, or else takes over the plan of a version with the same structure.

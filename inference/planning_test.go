@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
@@ -303,4 +304,44 @@ func TestUnsharedAndIncompletePlansArePassedOn(t *testing.T) {
 		e.planner.Share(p, e.planKey(first.source.Structure(), first, e.cpu))
 		wantPlan("the next version", second, true)
 	})
+}
+
+func TestTaughtModelRunsItsInt8GraphWithoutAComparison(t *testing.T) {
+	contents, err := goldenModels(t, "int8").List()[0].Model.Contents()
+	mustSucceed(t, err)
+	quantize := onnx.Node{Op: "QuantizeLinear", Inputs: []string{"x"}, Outputs: []string{"y"}}
+	contents["int8.onnx"], err = onnx.Extend(onnx.Empty("g"), onnx.Extension{Nodes: []onnx.Node{quantize}})
+	mustSucceed(t, err)
+	files := fstest.MapFS{}
+	for name, data := range contents {
+		files["spots/1/"+name] = &fstest.MapFile{Data: data}
+	}
+	for name, c := range map[string]struct {
+		isTaught, remeasure bool
+		wrong, wantTimed    []string
+	}{
+		"imported":       {wantTimed: []string{"default", "int8"}},
+		"taught":         {isTaught: true, wantTimed: []string{"int8"}},
+		"wrong answers":  {isTaught: true, wrong: []string{"int8"}, wantTimed: []string{"default"}},
+		"measured again": {isTaught: true, remeasure: true, wantTimed: []string{"default", "int8"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			rt := newTimedRuntime(fastParallelTime)
+			rt.wrong = c.wrong
+			e := newPlanningEngine(t, rt, "")
+			e.models, err = models.Open(models.Root{Name: "here", FS: files})
+			mustSucceed(t, err)
+			if c.isTaught {
+				e.models.List()[0].Model.Manifest.Training.Images = []models.TrainingImage{{File: "golden/a.png"}}
+			}
+			loadAndInspect(t, e, 1)
+			var timed []string
+			for _, point := range profileOf(t, e, c.remeasure).Plan.Surface {
+				timed = append(timed, point.Variant)
+			}
+			if timed = slices.Compact(timed); !slices.Equal(timed, c.wantTimed) || rt.open != 1 {
+				t.Errorf("%s: timed %v, and left %d sessions open; want %v and 1", name, timed, rt.open, c.wantTimed)
+			}
+		})
+	}
 }
