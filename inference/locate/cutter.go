@@ -72,7 +72,10 @@ func (c *Cutter) Crops(
 // Locate returns only the pose that Crops would return for a whole frame.
 func (c *Cutter) Locate(frame inspection.Image, key string) (inspection.Pose, error) {
 	defer c.frame.Clear()
-	return c.decodeAndLocate(frame, key, false)
+	if err := c.decode(frame); err != nil {
+		return inspection.Pose{}, err
+	}
+	return c.locate(key, false)
 }
 
 // SurfaceCrops is like Crops, but paints the background over if `painted` is true. Pass the result of
@@ -86,12 +89,42 @@ func (c *Cutter) SurfaceCrops(
 	defer c.frame.Clear() // Clear the buffer afterwards, so that it keeps no pointer into this frame's data.
 	var kept *reduced.Frame
 	if frame.Format != inspection.FormatReduced {
-		pose, err = c.decodeAndLocate(frame, key, len(areas) > 0)
+		err = c.decode(frame)
 	} else if kept, err = reduced.Open(frame.Data.Bytes(), reduced.AlignmentOf(&c.ref, key), false); err == nil {
-		pose = kept.Pose()
 		err = c.frame.SetWindows(kept)
 	}
 	if err != nil {
+		return nil, pose, err
+	}
+	return c.cutAll(kept, key, painted, areas)
+}
+
+// MeasuredCrops is like SurfaceCrops, and also returns the statistics that a node checks against the recipe's image
+// limits. It decodes the frame only once, and needs all of its pixels.
+func (c *Cutter) MeasuredCrops(
+	frame inspection.Image,
+	key string,
+	painted bool,
+	areas ...image.Rectangle,
+) (crops []inspection.Image, pose inspection.Pose, facts inspection.ImageFacts, err error) {
+	defer c.frame.Clear()
+	if err := c.decode(frame); err != nil {
+		return nil, pose, facts, err
+	}
+	size := inspection.Size{Width: c.frame.Width(), Height: c.frame.Height()}
+	if facts, err = c.worker.MeasureAt(frame, c.frame, inspection.SharpnessScaleFor(size)); err == nil {
+		crops, pose, err = c.cutAll(nil, key, painted, areas)
+	}
+	return crops, pose, facts, err
+}
+
+// cutAll locates the part in c.frame, and encodes the areas. The argument kept is nil unless the frame is reduced.
+func (c *Cutter) cutAll(
+	kept *reduced.Frame, key string, painted bool, areas []image.Rectangle,
+) (crops []inspection.Image, pose inspection.Pose, err error) {
+	if kept != nil {
+		pose = kept.Pose()
+	} else if pose, err = c.locate(key, len(areas) > 0); err != nil {
 		return nil, pose, err
 	}
 	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
@@ -131,18 +164,17 @@ func (c *Cutter) SurfaceCrops(
 // cut encodes one area of the current frame. l is nil if the recipe locates no part. A large located crop is followed
 // by its binned copies, as imaging.Spec.BinnedCopy describes. count is the number of crops of this frame.
 func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle, count int) (data []byte, _ error) {
-	level := compressionFor(area, count)
 	if l == nil {
 		if err := c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}); err != nil {
 			return nil, err
 		}
-		return encodePNG(rasterOf(c.crop), level)
+		return c.encodeCrop(area, count)
 	}
 	for i := range imaging.MaxBinning(area.Size()) {
 		if err := l.CutForModel(c.crop, c.frame, pose, area, c.foreground, i+1); err != nil {
 			return nil, err
 		}
-		file, err := encodePNG(rasterOf(c.crop), level)
+		file, err := c.encodeCrop(area, count)
 		if err != nil {
 			return nil, err
 		}
@@ -151,20 +183,22 @@ func (c *Cutter) cut(l *Locator, pose inspection.Pose, area image.Rectangle, cou
 	return data, nil
 }
 
-// compressionFor returns the compression for one of a frame's `count` crops. Compression takes longer than cutting, so
-// only large or many crops are compressed, to save memory.
-func compressionFor(area image.Rectangle, count int) png.CompressionLevel {
+// encodeCrop encodes c.crop, which shows one of a frame's `count` areas. Compression takes longer than cutting, so only
+// large or many crops are compressed, to save memory.
+func (c *Cutter) encodeCrop(area image.Rectangle, count int) ([]byte, error) {
 	const smallCrop = 500_000
 	if count*area.Dx()*area.Dy() <= smallCrop {
-		return png.NoCompression
+		return uncompressedPNG(rasterOf(c.crop))
 	}
-	return png.BestSpeed
+	return compressedPNG(rasterOf(c.crop))
 }
 
-func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bool) (none inspection.Pose, _ error) {
-	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
-		return none, err
-	}
+func (c *Cutter) decode(frame inspection.Image) error {
+	return c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame)
+}
+
+// locate finds the part in c.frame.
+func (c *Cutter) locate(key string, hasAreas bool) (none inspection.Pose, _ error) {
 	switch {
 	case c.ref.Align == inspection.AlignTranslation && hasAreas:
 		return c.shift(key)
@@ -182,17 +216,6 @@ func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bo
 		return pose, nil
 	}
 	return pose, err
-}
-
-// Measure returns the image statistics that a node checks against the recipe's image limits. It fails if the frame
-// cannot be decoded.
-func (c *Cutter) Measure(frame inspection.Image) (inspection.ImageFacts, error) {
-	defer c.frame.Clear()
-	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
-		return inspection.ImageFacts{}, err
-	}
-	size := inspection.Size{Width: c.frame.Width(), Height: c.frame.Height()}
-	return c.worker.MeasureAt(frame, c.frame, inspection.SharpnessScaleFor(size))
 }
 
 // shift measures the frame's shift from a template. The result is rounded to whole pixels, as it is during inspection.
@@ -233,9 +256,15 @@ func (c *Cutter) locator(key string) (*Locator, error) {
 	return l, err
 }
 
-func encodePNG(r vision.Raster, level png.CompressionLevel) ([]byte, error) {
+func compressedPNG(r vision.Raster) ([]byte, error) {
 	var data bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: level}).Encode(&data, r.Image()); err != nil {
+	err := imaging.WriteRasterPNG(&data, &r)
+	return data.Bytes(), err
+}
+
+func uncompressedPNG(r vision.Raster) ([]byte, error) {
+	var data bytes.Buffer
+	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&data, r.Image()); err != nil {
 		return nil, fmt.Errorf("encode a crop: %w", err)
 	}
 	return data.Bytes(), nil

@@ -3,7 +3,6 @@
 package locate
 
 import (
-	"image/png"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -104,7 +103,7 @@ func (s scene) image(t testing.TB) inspection.Image {
 		}
 		r.Pix[i] = uint8(min(sum+4*noise.Float64(), 255))
 	}
-	data, err := encodePNG(r, png.NoCompression)
+	data, err := uncompressedPNG(r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"slices"
 	"sync"
 
@@ -379,7 +378,7 @@ func (l *Locator) Masked(w *imaging.Worker, t inspection.Template) (inspection.T
 		return t, err
 	}
 	t.Format = inspection.FormatPNG
-	t.Data, err = encodePNG(rasterOf(masked), png.NoCompression)
+	t.Data, err = uncompressedPNG(rasterOf(masked))
 	return t, err
 }
 

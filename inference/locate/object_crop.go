@@ -136,7 +136,7 @@ func (c *Cutter) ObjectCrops(
 	defer c.frame.Clear()
 	var kept *reduced.Frame
 	if frame.Format != inspection.FormatReduced {
-		err = c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame)
+		err = c.decode(frame)
 	} else if kept, err = reduced.Parse(frame.Data.Bytes()); err == nil {
 		err = c.frame.SetWindows(kept)
 	}
@@ -152,7 +152,7 @@ func (c *Cutter) ObjectCrops(
 		if err := CutObject(c.crop, c.frame, rule, objects, i); err != nil {
 			return nil, err
 		}
-		data, err := encodePNG(rasterOf(c.crop), compressionFor(area, len(objects)))
+		data, err := c.encodeCrop(area, len(objects))
 		if err != nil {
 			return nil, err
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
@@ -119,7 +118,7 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 	if err != nil {
 		return Proposal{}, err
 	}
-	data, err := encodePNG(template, png.DefaultCompression)
+	data, err := compressedPNG(template)
 	if err != nil {
 		return Proposal{}, err
 	}
@@ -214,14 +213,24 @@ func (s *survey) median(lay layout) (vision.Raster, error) {
 		out.Channels = 1
 		out.Pix = out.Pix[:out.W*out.H]
 	}
-	values := make([]byte, len(layers))
-	for i := range out.Pix {
-		pixel := i / out.Channels
+	sorted := make([]vision.Colour, len(layers))
+	for pixel := range out.W * out.H {
+		x, y := pixel%out.W, pixel/out.W
 		for k := range layers {
-			values[k] = uint8(vision.Pyramid(layers[k:]).Colour(0, pixel%out.W, pixel/out.W)[i%out.Channels])
+			// This insertion sort has no branches, which a camera's noise would make unpredictable.
+			c := vision.Pyramid(layers[k:]).Colour(0, x, y)
+			red, green, blue := c[0], c[1], c[2]
+			for i := range sorted[:k] {
+				at := &sorted[i]
+				at[0], red = min(at[0], red), max(at[0], red)
+				at[1], green = min(at[1], green), max(at[1], green)
+				at[2], blue = min(at[2], blue), max(at[2], blue)
+			}
+			sorted[k] = vision.Colour{red, green, blue}
 		}
-		slices.Sort(values)
-		out.Pix[i] = values[len(values)/2]
+		for channel, v := range sorted[len(sorted)/2][:out.Channels] {
+			out.Pix[pixel*out.Channels+channel] = uint8(v)
+		}
 	}
 	return out, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"image/png"
 	"iter"
 	"math"
 	"slices"
@@ -242,7 +241,7 @@ func (s *blobSurvey) template(lay layout) ([]byte, error) {
 	if err := upright.Warp(s.sample.frames[s.seed], lay.bounds, lay.toSeed, backdrop); err != nil {
 		return nil, err
 	}
-	return encodePNG(rasterOf(upright), png.DefaultCompression)
+	return compressedPNG(rasterOf(upright))
 }
 
 // proposal builds the settings, and verifies them on the sample's images.

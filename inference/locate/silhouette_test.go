@@ -4,7 +4,6 @@ package locate
 
 import (
 	"fmt"
-	"image/png"
 	"math"
 	"slices"
 	"strings"
@@ -79,7 +78,7 @@ func wantRefusal(t *testing.T, name string, err error, want string) {
 
 func imageOf(t testing.TB, r vision.Raster) inspection.Image {
 	t.Helper()
-	data, err := encodePNG(r, png.NoCompression)
+	data, err := uncompressedPNG(r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -400,21 +400,21 @@ type cropper struct {
 	skipped []SkippedImage
 }
 
-func (c *cropper) crop(cutter *Cutter, name string, frame inspection.Image) (inspection.Image, error) {
-	var areas []image.Rectangle
-	if !c.of.Box.Empty() {
-		areas = append(areas, c.of.Box)
+// areas returns the areas to cut. It returns none for the whole of a located part.
+func (c *cropper) areas() []image.Rectangle {
+	if c.of.Box.Empty() {
+		return nil
 	}
-	crops, pose, err := cutter.SurfaceCrops(frame, "", c.of.Reference.PaintBackground, areas...)
-	if err != nil {
-		return inspection.Image{}, err
-	}
+	return []image.Rectangle{c.of.Box}
+}
+
+// setPose records where a crop lies in its frame.
+func (c *cropper) setPose(name string, pose inspection.Pose) {
 	pose.X += float64(c.of.Box.Min.X)
 	pose.Y += float64(c.of.Box.Min.Y)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.poses[name] = pose
-	return crops[0], nil
 }
 
 func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, error] {
@@ -422,21 +422,26 @@ func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, 
 		if err != nil {
 			return im, err
 		}
-		facts, err := c.cutter.measure(im.Image)
+		crops, pose, facts, err := c.cutter.measuredCrops(im.Image, c.of.Reference.PaintBackground, c.areas()...)
 		if err != nil {
 			return im, err
 		}
+		c.setPose(im.Name, pose)
 		c.mu.Lock()
+		defer c.mu.Unlock()
 		c.facts[im.Name] = facts
-		c.mu.Unlock()
-		im.Image, err = c.crop(c.cutter, im.Name, im.Image)
-		return im, err
+		im.Image = crops[0]
+		return im, nil
 	})
 }
 
 func (c *cropper) defects(cutter *Cutter, frames []DefectImage) (crops []DefectImage) {
-	crop := func(_ int, d DefectImage) (_ DefectImage, err error) {
-		d.Image, err = c.crop(cutter, d.Name, d.Image)
+	crop := func(_ int, d DefectImage) (DefectImage, error) {
+		images, pose, err := cutter.SurfaceCrops(d.Image, "", c.of.Reference.PaintBackground, c.areas()...)
+		if err == nil {
+			d.Image = images[0]
+			c.setPose(d.Name, pose)
+		}
 		return d, err
 	}
 	for d, err := range parallel.MapSeq(slices.All(frames), crop) {

@@ -40,8 +40,8 @@ func TestOnlyANewModelOfALargeLocatedPartIsBinned(t *testing.T) {
 		crop := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.file)}
 		c.req.Good = func(yield func(GoodImage, error) bool) { yield(GoodImage{Image: crop}, nil) }
 		var m Model
-		if err := m.chooseInput(t.Context(), c.req, c.req.Side); err != nil || m.Decode != c.want {
-			t.Fatalf("%s: got %s and %v, want %s", name, m.Decode, err, c.want)
+		if m.chooseInput(must(surveyImages(t.Context(), c.req)), c.req.Side); m.Decode != c.want {
+			t.Fatalf("%s: got %s, want %s", name, m.Decode, c.want)
 		}
 		l := m.newLoader()
 		// The size must be the crop's, because the boxes of defects refer to it.

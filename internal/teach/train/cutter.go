@@ -79,23 +79,39 @@ func cachedCut[T any](c *Cutter, frame inspection.Image, f func(*locate.Cutter) 
 	})
 }
 
+// cachedCrops contains the crops of one frame in the form that the cache keeps.
+type cachedCrops struct {
+	Pose    inspection.Pose
+	Formats []inspection.ImageFormat
+	Files   [][]byte
+}
+
+func newCachedCrops(images []inspection.Image, pose inspection.Pose) cachedCrops {
+	e := cachedCrops{Pose: pose}
+	for _, im := range images {
+		e.Formats = append(e.Formats, im.Format)
+		e.Files = append(e.Files, im.Data.Bytes())
+	}
+	return e
+}
+
 // SurfaceCrops is like locate.Cutter.SurfaceCrops.
 func (c *Cutter) SurfaceCrops(
 	frame inspection.Image, key string, painted bool, areas ...image.Rectangle,
+) ([]inspection.Image, inspection.Pose, error) {
+	return c.surfaceCrops(frame, key, painted, areas, nil)
+}
+
+// surfaceCrops is like SurfaceCrops. If the caller has just cut the frame, it passes the result as `fresh`.
+func (c *Cutter) surfaceCrops(
+	frame inspection.Image, key string, painted bool, areas []image.Rectangle, fresh *cachedCrops,
 ) (crops []inspection.Image, _ inspection.Pose, _ error) {
-	type entry struct {
-		Pose    inspection.Pose
-		Formats []inspection.ImageFormat
-		Files   [][]byte
-	}
-	cut := func(own *locate.Cutter) (entry, error) {
-		images, pose, err := own.SurfaceCrops(frame, key, painted, areas...)
-		e := entry{Pose: pose}
-		for _, im := range images {
-			e.Formats = append(e.Formats, im.Format)
-			e.Files = append(e.Files, im.Data.Bytes())
+	cut := func(own *locate.Cutter) (cachedCrops, error) {
+		if fresh != nil {
+			return *fresh, nil
 		}
-		return e, err
+		images, pose, err := own.SurfaceCrops(frame, key, painted, areas...)
+		return newCachedCrops(images, pose), err
 	}
 	e, err := cachedCut(c, frame, cut, "crops", c.ref.KeyFor(key), painted, areas)
 	for i, file := range e.Files {
@@ -103,6 +119,23 @@ func (c *Cutter) SurfaceCrops(
 		crops = append(crops, inspection.Image{Format: e.Formats[i], Data: inspection.NewBuffer(nil, file)})
 	}
 	return crops, e.Pose, err
+}
+
+// measuredCrops is like locate.Cutter.MeasuredCrops for a frame that names no template. The crops are cached apart from
+// the facts, so that SurfaceCrops finds them when the product is taught again.
+func (c *Cutter) measuredCrops(
+	frame inspection.Image, painted bool, areas ...image.Rectangle,
+) (crops []inspection.Image, pose inspection.Pose, facts inspection.ImageFacts, err error) {
+	var fresh *cachedCrops
+	measure := func(own *locate.Cutter) (inspection.ImageFacts, error) {
+		images, pose, facts, err := own.MeasuredCrops(frame, "", painted, areas...)
+		fresh = new(newCachedCrops(images, pose))
+		return facts, err
+	}
+	if facts, err = cachedCut(c, frame, measure, "facts"); err == nil {
+		crops, pose, err = c.surfaceCrops(frame, "", painted, areas, fresh)
+	}
+	return crops, pose, facts, err
 }
 
 // ObjectCrops is like locate.Cutter.ObjectCrops.
@@ -122,11 +155,6 @@ func (c *Cutter) ObjectCrops(
 		crops = append(crops, inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, file)})
 	}
 	return crops, err
-}
-
-func (c *Cutter) measure(frame inspection.Image) (inspection.ImageFacts, error) {
-	measure := func(own *locate.Cutter) (inspection.ImageFacts, error) { return own.Measure(frame) }
-	return cachedCut(c, frame, measure, "facts")
 }
 
 func (c *Cutter) pose(frame inspection.Image) (inspection.Pose, error) {

@@ -25,19 +25,20 @@ import (
 // unlit image still has sensor noise.
 const minContrast = 2
 
-// chooseInput decides how images are decoded and resized for the model, and sets m.Frames, m.Size and m.Decode.
-// The size has the median aspect ratio of the training images.
-// Decoding at reduced scale is chosen only if all good training images are JPEGs, and their most common size is much
-// larger than the model's input. It works only for JPEGs and changes the pixels slightly, and training must see the
-// same pixels as production. Binning is chosen if it shrinks the crop of a located part.
-func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
-	var ratios []float64
-	allJPEG := true
-	var binnable []image.Point
-	count := map[inspection.Size]int{}
+// imageSurvey contains what the headers of the good images say.
+type imageSurvey struct {
+	count   map[inspection.Size]int // count has the number of images of each size.
+	allJPEG bool
+	// binnable lists the sizes of the crops that have binned copies.
+	binnable []image.Point
+}
+
+// surveyImages reads the headers of the good images. That fetches and crops every frame, so it is done only once.
+func surveyImages(ctx context.Context, req Request) (imageSurvey, error) {
+	s := imageSurvey{count: map[inspection.Size]int{}, allJPEG: true}
 	for p, err := range req.Good {
 		if ctx.Err() != nil {
-			return ctx.Err()
+			return s, ctx.Err()
 		}
 		// An unreadable image is reported later, by loadImages. An added image may have been kept reduced, and can then
 		// be learned only if it has no say in the model's input.
@@ -48,39 +49,52 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 		if err != nil {
 			continue
 		}
-		ratios = append(ratios, float64(h.Width)/float64(h.Height))
-		count[inspection.Size{Width: h.Width, Height: h.Height}]++
-		allJPEG = allJPEG && p.Image.Format == inspection.FormatJPEG
+		s.count[inspection.Size{Width: h.Width, Height: h.Height}]++
+		s.allJPEG = s.allJPEG && p.Image.Format == inspection.FormatJPEG
 		if imaging.HasBinnedCopies(p.Image) && !req.Unbinned {
-			binnable = append(binnable, image.Pt(h.Width, h.Height))
+			s.binnable = append(s.binnable, image.Pt(h.Width, h.Height))
 		}
 	}
-	m.Frames = slices.SortedFunc(maps.Keys(count), func(a, b inspection.Size) int {
-		return cmp.Or(cmp.Compare(count[b], count[a]), cmp.Compare(a.Width, b.Width), cmp.Compare(a.Height, b.Height))
-	})
-	m.Decode = models.DecodeFull
-	if len(ratios) == 0 {
-		return nil
-	}
-	slices.Sort(ratios)
-	m.Size = m.Grade.SizeFor(ratios[len(ratios)/2], side)
-	var shrinkage []float64
-	for size, n := range count {
-		by := max(float64(size.Width)/float64(m.Size.Width), float64(size.Height)/float64(m.Size.Height))
-		shrinkage = append(shrinkage, slices.Repeat([]float64{by}, n)...)
-	}
-	m.PixelSize = vision.Linear.Quantile(shrinkage, 0.5)
-	m.Decode = m.chooseDecode(allJPEG, binnable)
-	return nil
+	return s, nil
 }
 
-// chooseDecode returns the model's decode mode. binnable lists the sizes of the crops that have binned copies.
-func (m *Model) chooseDecode(allJPEG bool, binnable []image.Point) models.Decode {
+// perImage returns the result of f for each image's size, in no particular order.
+func (s imageSurvey) perImage(f func(width, height float64) float64) (values []float64) {
+	for size, n := range s.count {
+		values = append(values, slices.Repeat([]float64{f(float64(size.Width), float64(size.Height))}, n)...)
+	}
+	return values
+}
+
+// chooseInput decides how images are decoded and resized for the model, and sets m.Frames, m.Size and m.Decode.
+// The size has the median aspect ratio of the training images.
+// Decoding at reduced scale is chosen only if all good training images are JPEGs, and their most common size is much
+// larger than the model's input. It works only for JPEGs and changes the pixels slightly, and training must see the
+// same pixels as production. Binning is chosen if it shrinks the crop of a located part.
+func (m *Model) chooseInput(s imageSurvey, side int) {
+	m.Frames = slices.SortedFunc(maps.Keys(s.count), func(a, b inspection.Size) int {
+		return cmp.Or(s.count[b]-s.count[a], a.Width-b.Width, a.Height-b.Height)
+	})
+	m.Decode = models.DecodeFull
+	if len(s.count) == 0 {
+		return
+	}
+	ratios := s.perImage(func(width, height float64) float64 { return width / height })
+	slices.Sort(ratios)
+	m.Size = m.Grade.SizeFor(ratios[len(ratios)/2], side)
+	shrinkage := s.perImage(func(width, height float64) float64 {
+		return max(width/float64(m.Size.Width), height/float64(m.Size.Height))
+	})
+	m.PixelSize = vision.Linear.Quantile(shrinkage, 0.5)
+	m.Decode = m.chooseDecode(s)
+}
+
+func (m *Model) chooseDecode(s imageSurvey) models.Decode {
 	spec := imaging.Spec{Width: m.Size.Width, Height: m.Size.Height, Resize: imaging.Stretch, Binned: true}
 	switch {
-	case allJPEG:
+	case s.allJPEG:
 		return graph.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
-	case slices.ContainsFunc(binnable, func(crop image.Point) bool { return spec.Binning(crop) > 1 }):
+	case slices.ContainsFunc(s.binnable, func(crop image.Point) bool { return spec.Binning(crop) > 1 }):
 		return models.DecodeBinned
 	}
 	return models.DecodeFull

@@ -246,9 +246,9 @@ func TestOnlyLargeJPEGsAreDecodedScaled(t *testing.T) {
 		"also a raw frame": {[]GoodImage{largeJPEG, {Image: asRaw(large)}}, models.DecodeFull},
 	} {
 		var m Model
-		err := m.chooseInput(t.Context(), Request{Good: readable(c.images)}, graph.MinSide)
-		if m.Decode != c.want || err != nil {
-			t.Errorf("%s: decode %q, %v; want %q", name, m.Decode, err, c.want)
+		m.chooseInput(must(surveyImages(t.Context(), Request{Good: readable(c.images)})), graph.MinSide)
+		if m.Decode != c.want {
+			t.Errorf("%s: decode %q, want %q", name, m.Decode, c.want)
 		}
 	}
 }

@@ -14,10 +14,13 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// runTime estimates a model's time per image on one core, by timing an untrained model of the same size.
+// timedRuns is how often a model is timed. The first run is somewhat slower, because it allocates the memory.
+const timedRuns = 3
+
+// runTime estimates a model's time per image on one core, as the shortest run of an untrained model of the same size.
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
-func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns int) (time.Duration, error) {
+func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns, runs int) (time.Duration, error) {
 	var scorers []graph.Scorer
 	for _, scale := range e.Scales() {
 		s := graph.Scorer{Threshold: 1}
@@ -38,7 +41,6 @@ func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns int)
 		return 0, err
 	}
 	defer func() { _ = loaded.Close() }()
-	const runs = 3 // The first run is slow, because it allocates the memory.
 	black := make([]byte, 3*e.Size.Width*e.Size.Height)
 	shortest := time.Duration(math.MaxInt64)
 	for range runs {

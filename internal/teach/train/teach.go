@@ -197,18 +197,25 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
+	survey, err := surveyImages(ctx, req)
+	if err != nil {
+		return nil, err
+	}
 	backbones := map[graph.Grade]*graph.DINO{graph.Fine: dino, graph.Multiscale: dino}
 	isTimed := req.chooses() || !req.DryRun
 	// The time is that of all patches, because learning may later add a defect head, which needs them all.
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
 		e := graph.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
 		e.Colour = m.Colour == models.ColourCompared
-		return runTime(ctx, rt, e, req.Turns)
+		if m.Grade == graph.Multiscale && req.Grade != graph.Multiscale {
+			return runTime(ctx, rt, e, req.Turns, 1) // The runs are long, and their time serves only a suggestion.
+		}
+		return runTime(ctx, rt, e, req.Turns, timedRuns)
 	}
 	plan := func(grade graph.Grade, side int) (*Model, time.Duration, error) {
 		m := &Model{Grade: grade, Colour: req.Colour, cells: req.Cells}
-		if err := m.chooseInput(ctx, req, side); err != nil || !isTimed || len(m.Frames) == 0 {
-			return m, 0, err
+		if m.chooseInput(survey, side); !isTimed || len(m.Frames) == 0 {
+			return m, 0, nil
 		}
 		took, err := timeOf(m, true)
 		return m, took, err

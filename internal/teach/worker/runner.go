@@ -10,7 +10,6 @@ package worker
 import (
 	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -132,16 +131,15 @@ func run(ctx context.Context, req request, images Source, choose Chooser) (reply
 func exchange(
 	ctx context.Context, to io.Writer, from io.Reader, req request, images Source, choose Chooser,
 ) (reply, error) {
-	enc := gob.NewEncoder(to)
-	dec := gob.NewDecoder(from)
+	child := newPipes(to, from)
 	var next any
-	for err := req.send(enc); ; err = enc.Encode(next) {
+	for err := child.sendRequest(req); ; err = child.Encode(next) {
 		var r reply
-		if err != nil || dec.Decode(&r) != nil {
+		if err != nil || child.Decode(&r) != nil {
 			return reply{}, errChildExited
 		}
 		if r.Done {
-			if r.Trained.Files, err = receiveFiles(dec); err != nil {
+			if r.Trained.Files, err = child.receiveFiles(); err != nil {
 				return reply{}, errChildExited
 			}
 			return r, nil
@@ -192,18 +190,17 @@ func (e childError) Unwrap() error { return e.sentinel }
 func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	enc := gob.NewEncoder(to)
-	dec := gob.NewDecoder(from)
+	parent := newPipes(to, from)
 	limitCores()
-	req, err := receiveRequest(dec)
+	req, err := parent.receiveRequest()
 	if err != nil {
 		return fmt.Errorf("read the task: %w", err)
 	}
-	var pipes sync.Mutex
+	var asking sync.Mutex
 	ask := func(question reply, answer any) error {
-		pipes.Lock()
-		defer pipes.Unlock()
-		return errors.Join(enc.Encode(question), dec.Decode(answer))
+		asking.Lock()
+		defer asking.Unlock()
+		return errors.Join(parent.Encode(question), parent.Decode(answer))
 	}
 	images := func(_ context.Context, key string) (inspection.Image, error) {
 		var d imageMessage
@@ -258,8 +255,8 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 	}
 	files := out.Trained.Files
 	out.Trained.Files = nil
-	if err := enc.Encode(out); err != nil {
+	if err := parent.Encode(out); err != nil {
 		return err
 	}
-	return sendFiles(enc, files)
+	return parent.sendFiles(files)
 }
