@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import hashlib
 import os
 import pathlib
@@ -50,16 +51,25 @@ def cases(size: str) -> Iterator[Case]:
         return session.run(None, {image.name: np.zeros(shape, np.float32 if "float" in image.type else np.uint8)})
 
     yield Case("product", teach, one_pass, install, rounds=1, baseline_operations=int(count))
-    yield Case("frame", lambda node: node.post("part", files[-1].read_bytes()), one_pass, install, teach)
+    frames: collections.Counter[Node] = collections.Counter()
 
-    def judge(node: Node) -> None:
-        teach(node)
+    def judge(node: Node, spot: bool = False) -> None:
+        """Each frame has new noise, because a node refuses the repeated image of a frozen camera."""
+        frames[node] += 1
         image = cv2.imread(str(files[-1]))
-        cv2.circle(image, (image.shape[1] // 2, image.shape[0] // 2), image.shape[0] // 30, (20, 20, 90), -1)
-        node.post("part", scenes.encode(".jpg", image))
+        if spot:
+            cv2.circle(image, (image.shape[1] // 2, image.shape[0] // 2), image.shape[0] // 15, (20, 20, 90), -1)
+        node.post("part", scenes.encode(".jpg", scenes.noisy(image, frames[node])))
+
+    def judge_defect(node: Node) -> None:
+        teach(node)
+        judge(node, spot=True)
+
+    yield Case("frame", judge, one_pass, install, teach, compares_result=True)
+    yield Case("defect", judge_defect, one_pass, install, teach, compares_result=True, verdict="REVIEW")
 
     def look(name: str, route: str) -> Case:
-        return Case(name, lambda node: node.call(f"/v1/results/{node.result_id}/{route}"), None, install, judge, 1)
+        return Case(name, lambda node: node.call(f"/v1/results/{node.result_id}/{route}"), None, install, judge_defect, 1)
 
     yield look("heatmap", "heatmap")
     yield look("nearest-good-image", "taught")
