@@ -51,10 +51,12 @@ type BeltSighting struct {
 
 // Finder returns a recipe that only runs the belt's detector on small frames.
 func (b *Belt) Finder(name string) *Recipe {
+	limits := b.Image
+	limits.Size = map[string]Size{"*": b.SmallSize} // A limit of sharpness holds only for a stated size.
 	return &Recipe{
 		Name:          name,
 		Model:         b.Detector,
-		Image:         b.Image,
+		Image:         limits,
 		Classes:       map[string]ClassRule{"*": {Ignore: true}},
 		ReportAt:      DoubtfulScore,
 		MaxCandidates: MaxPartBoxes,

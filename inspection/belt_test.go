@@ -74,16 +74,22 @@ func TestCutPartGetsReview(t *testing.T) {
 }
 
 func TestBeltSightsEachPartOnceAndDistrustsADarkFrame(t *testing.T) {
-	b := &Belt{Classes: []string{"egg", "cracked"}, Image: ImageLimits{MinMean: new(40.0)}}
+	b := &Belt{
+		Classes:   []string{"egg", "cracked"},
+		SmallSize: Size{40, 20},
+		Image:     ImageLimits{MinMean: new(40.0), MinSharpness: new(10.0)},
+	}
 	found := []Candidate{
 		{Class: "egg", Score: 0.9, Box: Box{0, 0, 10, 10}},
 		{Class: "cracked", Score: 0.6, Box: Box{1, 0, 10, 10}},
 		{Class: "hand", Score: 0.9, Box: Box{20, 0, 30, 10}},
 	}
-	if got := b.Sight(ImageFacts{Width: 40, Height: 20, Mean: 90}, found); len(got.Parts) != 1 || got.Violation != "" {
+	facts := ImageFacts{Width: 40, Height: 20, Mean: 90, Sharpness: 50}
+	if got := b.Sight(facts, found); len(got.Parts) != 1 || got.Violation != "" {
 		t.Errorf("got %+v, want one part", got)
 	}
-	if got := b.Sight(ImageFacts{Width: 40, Height: 20, Mean: 9}, nil); got.Violation == "" {
+	facts.Mean = 9
+	if got := b.Sight(facts, nil); got.Violation == "" {
 		t.Error("a dark frame is trusted")
 	}
 }
