@@ -80,9 +80,21 @@ class RealBelt:
         self.parts, self.cut_off = truth["parts"], truth["cut_off"]
         self.half_frames, self.half_px = truth["half"]
         # The distance in px of the clip that a part travels in a frame, and the frames in which it crosses the box.
-        labelled = [box for of in boxes.values() for box in of]
-        self.speed = np.median([x2 - x1 for x1, _, x2, _ in labelled]) / (2 * self.half_frames)
+        self.speed = self.fit_speed(boxes)
         self.crossing = self.length / self.speed
+
+    def fit_speed(self, boxes: dict[str, list[Box]]) -> float:
+        """Returns the speed that best carries the labelled boxes to the crossings of the truth."""
+        rows = [(int(n), (x1 + x2) / 2, (y1 + y2) / 2, x2 - x1) for n, of in boxes.items() for x1, y1, x2, y2 in of]
+        whole = [row for row in rows if row[3] / 2 + 1 < row[1] < self.length - row[3] / 2 - 1]
+        frame, x, y, length = np.transpose(whole)
+
+        def misfit(speed: float) -> float:
+            crossings = np.column_stack([frame + (self.length / 2 - x) / speed, y])
+            distances = abs(crossings[:, None] - self.parts) / [self.half_frames, self.half_px]
+            return np.minimum(distances.max(axis=2).min(axis=1), 1).sum()
+
+        return min(np.median(length) / (2 * self.half_frames) * np.geomspace(0.5, 2, 141), key=misfit)
 
     def to_clip(self, x: float, y: float) -> tuple[float, float]:
         x, y = (x - self.box[0]) * self.scale, (y - self.box[1]) * self.scale

@@ -136,6 +136,10 @@ class Film:
     fault: tuple[float, float] | None = None  # the first frame of a fault, and the one after it
     kills_node: bool = False
 
+    def first_showing(self, frame: int) -> int:
+        """Returns the film's frame in which the belt first reaches one of its own frames."""
+        return next(i for i, shown in enumerate(self.shows) if shown >= frame)
+
 
 def films_of(belt: RealBelt) -> dict[str, Film]:
     count, length = len(belt.frames), round(2 * belt.half_frames)
@@ -184,7 +188,7 @@ def count_film(belt: RealBelt, film: Film, agent: Agent) -> Count:
     truth = np.array(belt.parts + belt.cut_off)
     crossings = np.reshape(seen, (-1, 3))[:, 1:]
     pairs = pair_up((abs(truth[:, None] - crossings) / [belt.half_frames, belt.half_px]).max(axis=2))
-    lacking = [film.shows.index(belt.parts[i][0]) for i in range(len(belt.parts)) if i not in pairs]
+    lacking = [film.first_showing(belt.parts[i][0]) for i in range(len(belt.parts)) if i not in pairs]
     extra = [frame for i, (frame, *_) in enumerate(seen) if i not in pairs.values()]
     periods = [(p["videoSeconds"] * belt.rate, (p["videoSeconds"] + p["seconds"]) * belt.rate) for p in agent.periods()]
     first, end = film.fault or (0, 0)
