@@ -13,6 +13,8 @@ const (
 	// gate is how far a box may lie from its predicted place, in sizes of the part. wideGate applies to the boxes that
 	// are left over, so that a track survives a box that is badly placed.
 	gate, wideGate = 0.6, 0.9
+	// closeGate is the distance up to which a pair is evidence that the shift is right.
+	closeGate = 0.3
 	// minVotes is the weighted vote that a shift needs. One box that lies exactly at its predicted place gives 1.
 	minVotes = 0.3
 	// rivalShare is the share of the winner's votes from which another possible shift makes the match ambiguous.
@@ -182,9 +184,11 @@ func assign(pairs []pair, boxes []sighting, shift float64) (assigned []pair) {
 }
 
 // explains reports whether a match accounts for most of what both frames show. It does not if parts have vanished in the
-// middle of the view while others have appeared there.
-func (g geometry) explains(m match, tracks []*track, boxes []sighting) bool {
-	var vanished, appeared int
+// middle of the view while others have appeared there. On a full belt, every track finds some box after any shift, so a
+// pair that fits loosely counts against the match. If the belt's `reach` exceeds a part's length, even a single
+// part that has vanished may be the one that has appeared, and would be counted twice.
+func (g geometry) explains(m match, tracks []*track, boxes []sighting, reach float64) bool {
+	var vanished, appeared, loose int
 	for _, k := range tracks {
 		isPaired := slices.ContainsFunc(m.pairs, func(p pair) bool { return p.track == k })
 		if !isPaired && k.missed == 0 && !k.isCut() && g.shows(k.moved(k.motion(m.shift))) {
@@ -197,5 +201,13 @@ func (g geometry) explains(m match, tracks []*track, boxes []sighting) bool {
 			appeared++
 		}
 	}
-	return vanished == 0 || appeared == 0 || vanished+appeared <= len(m.pairs)
+	if vanished > 0 && appeared > 0 && reach > g.partLength {
+		return false
+	}
+	for _, p := range m.pairs {
+		if p.track.missed == 0 && p.distance(m.shift) > closeGate {
+			loose++
+		}
+	}
+	return vanished+loose == 0 || appeared+loose == 0 || vanished+appeared+loose <= len(m.pairs)-loose
 }

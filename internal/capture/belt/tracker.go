@@ -344,7 +344,7 @@ func (t *Tracker) checkMatch(m match, boxes []sighting, now time.Duration) bool 
 	} else if afterGap {
 		why = t.causeOfGap(now)
 	}
-	isUnexplained := !t.explains(m, t.tracks, boxes)
+	isUnexplained := !t.explains(m, t.tracks, boxes, t.reach(now-t.seenAt))
 	// In a single frame among good ones, the detector is more likely to be wrong than the tracks.
 	isLost := isUnexplained && (afterRepeats || afterGap || t.wasUnexplained)
 	isAmbiguous := m.isAmbiguous && !afterRepeats
