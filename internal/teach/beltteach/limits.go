@@ -19,7 +19,8 @@ const leastSharpness = 5
 // survey collects the measurements from which the limits of a belt's small frames come.
 type survey struct {
 	worker *imaging.Worker
-	facts  []inspection.ImageFacts
+	// facts has each frame, followed by that frame without its parts.
+	facts []inspection.ImageFacts
 }
 
 // add measures a small frame, and also that frame without its parts, because the video may never show the empty belt.
@@ -41,11 +42,31 @@ func (s *survey) add(small inspection.Image, parts []inspection.Candidate) error
 func (s *survey) limits() inspection.ImageLimits {
 	limits := inspection.LimitsFor(s.facts, inspection.ImageNeeds{IsLoose: true})
 	limits.Size = nil
+	// LimitsFor allows for dark parts, which leaves almost no limit for bright parts on a dark belt.
+	if least := math.Floor(s.emptyMeanUnderBrightParts() / 2); least > 0 {
+		if limits.MinMean == nil || least > *limits.MinMean {
+			limits.MinMean = &least
+		}
+	}
 	if limits.MinSharpness != nil && *limits.MinSharpness < leastSharpness {
 		limits.MinSharpness = nil
 		limits.MinSharpnessFromContrast = nil
 	}
 	return limits
+}
+
+// emptyMeanUnderBrightParts returns the lowest brightness of the empty belt, or 0 if parts can make a frame darker.
+func (s *survey) emptyMeanUnderBrightParts() (darkest float64) {
+	for i := 0; i < len(s.facts); i += 2 {
+		full, empty := s.facts[i].Mean, s.facts[i+1].Mean
+		if full < empty-1 {
+			return 0
+		}
+		if i == 0 || empty < darkest {
+			darkest = empty
+		}
+	}
+	return darkest
 }
 
 // withoutParts paints the parts of a small frame, and their shadows, in the median grey of the rest.
