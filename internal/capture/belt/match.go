@@ -15,6 +15,8 @@ const (
 	gate, wideGate = 0.6, 0.9
 	// closeGate is the distance up to which a pair is evidence that the shift is right.
 	closeGate = 0.3
+	// longGap is the reach of the belt, in lengths of a part, beyond which perspective spoils the predicted places.
+	longGap = 1.5
 	// minVotes is the weighted vote that a shift needs. One box that lies exactly at its predicted place gives 1.
 	minVotes = 0.3
 	// rivalShare is the share of the winner's votes from which another possible shift makes the match ambiguous.
@@ -183,27 +185,35 @@ func assign(pairs []pair, boxes []sighting, shift float64) (assigned []pair) {
 	return assigned
 }
 
-// explains reports whether a match accounts for most of what both frames show. It does not if parts have vanished in the
-// middle of the view while others have appeared there. On a full belt, every track finds some box after any shift, so a
-// pair that fits loosely counts against the match. If the belt's `reach` exceeds a part's length, even a single
-// part that has vanished may be the one that has appeared, and would be counted twice.
-func (g geometry) explains(m match, tracks []*track, boxes []sighting, reach float64) bool {
-	var vanished, appeared, loose int
+// leftOver returns the tracks that should be in view but have no box, and the sure, whole boxes that have no track.
+func (g geometry) leftOver(m match, tracks []*track, boxes []sighting) (vanished []*track, appeared []sighting) {
 	for _, k := range tracks {
 		isPaired := slices.ContainsFunc(m.pairs, func(p pair) bool { return p.track == k })
-		if !isPaired && k.missed == 0 && !k.isCut() && g.shows(k.moved(k.motion(m.shift))) {
-			vanished++
+		if !isPaired && k.missed == 0 && g.shows(k.moved(k.motion(m.shift))) {
+			vanished = append(vanished, k)
 		}
 	}
 	for i, s := range boxes {
 		isPaired := slices.ContainsFunc(m.pairs, func(p pair) bool { return p.box == i })
-		if !isPaired && s.isSure && !s.isCut() && g.shows(s.moved(-m.shift, 0)) {
-			appeared++
+		if !isPaired && s.isSure && !s.isCut() {
+			appeared = append(appeared, s)
 		}
 	}
-	if vanished > 0 && appeared > 0 && reach > g.partLength {
+	return vanished, appeared
+}
+
+// explains reports whether a match accounts for most of what both frames show. It does not if parts have vanished in the
+// middle of the view while others have appeared there. The belt can have moved by `reach`.
+func (g geometry) explains(m match, tracks []*track, boxes []sighting, reach float64) bool {
+	lost, found := g.leftOver(m, tracks, boxes)
+	// After a long gap, even a single part that has vanished may be one that has appeared, and would be counted twice.
+	if reach > longGap*g.partLength && len(lost) > 0 && len(found) > 0 {
 		return false
 	}
+	vanished := len(slices.DeleteFunc(lost, (*track).isCut))
+	appeared := len(slices.DeleteFunc(found, func(s sighting) bool { return !g.shows(s.moved(-m.shift, 0)) }))
+	// On a full belt, every track finds some box after any shift, so a pair that fits loosely counts against the match.
+	var loose int
 	for _, p := range m.pairs {
 		if p.track.missed == 0 && p.distance(m.shift) > closeGate {
 			loose++

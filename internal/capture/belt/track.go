@@ -52,6 +52,8 @@ func (k *track) follow(p pair, s sighting, shift, partLength float64) {
 	k.hits++
 	k.missed = 0
 	k.hasEntered = k.hasEntered || k.hits >= 3 && math.Abs(k.travel) >= partLength/3
+	// A part that comes from behind the line has crossed that line before.
+	k.isDone = k.isDone || k.isLate && k.travel <= -partLength/3
 }
 
 // isStray reports whether the track's few boxes were probably no part.

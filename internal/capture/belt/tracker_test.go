@@ -242,6 +242,56 @@ func TestShortGapsLoseNoPartInSilence(t *testing.T) {
 	}
 }
 
+func TestFullBeltThatRacesGivesAPeriod(t *testing.T) {
+	for step := 4 * usualStep; step <= 9*usualStep; step += usualStep / 2 {
+		c := scene{frames: 30, step: func(int) float64 { return step }}
+		s := newSimulation(inspection.BeltRight, 42, false)
+		s.run(c)
+		if s.periods[1].Reason != inspection.UnobservedTooFast {
+			t.Errorf("%g px in a frame gave the periods %v", step, s.periods)
+		}
+	}
+}
+
+// stepWith passes a tracker the boxes of parts of 40 px, which are given by their top left corners in the frame.
+func stepWith(k *Tracker, frame int, corners ...inspection.Point) Events {
+	var boxes []inspection.Candidate
+	for _, p := range corners {
+		box := inspection.Box{X1: max(p.X, 0) / 2, Y1: p.Y / 2, X2: (p.X + partSide) / 2, Y2: (p.Y + partSide) / 2}
+		boxes = append(boxes, inspection.Candidate{Score: 1, Box: box})
+	}
+	return k.Step(Observation{Time: time.Duration(frame) * frameTime, Boxes: boxes})
+}
+
+// In perspective, a part that is entering lags behind the others, and so does not fit its track after a long gap.
+func TestLongGapIsNotBridgedIfAPartMayHaveTwoTracks(t *testing.T) {
+	k := NewTracker(testBelt(inspection.BeltRight))
+	var events Events
+	for _, frame := range []int{0, 1, 2, 3, 21} {
+		x := usualStep * float64(frame)
+		events = stepWith(k, frame,
+			inspection.Point{X: x/2 - 20, Y: 50}, inspection.Point{X: 50 + x, Y: 150},
+			inspection.Point{X: 100 + x, Y: 220}, inspection.Point{X: 150 + x, Y: 300})
+	}
+	if len(events.Periods) != 1 {
+		t.Errorf("got %+v, want a period", events)
+	}
+}
+
+func TestLateTrackThatRunsBackwardsGetsNoRecord(t *testing.T) {
+	k := NewTracker(testBelt(inspection.BeltRight))
+	for frame := range 60 {
+		x := usualStep * float64(min(frame, 60-frame))
+		corners := []inspection.Point{{X: x - 30, Y: 50}}
+		if frame >= 30 {
+			corners = append(corners, inspection.Point{X: x + 130, Y: 200})
+		}
+		if parts := stepWith(k, frame, corners...).Parts; len(parts) > 0 {
+			t.Fatalf("frame %d: got the records %+v", frame, parts)
+		}
+	}
+}
+
 func TestReleaseKeepsTheTracks(t *testing.T) {
 	s := newSimulation(inspection.BeltRight, 42, false)
 	for frame := range faultFrom + aftermath {
