@@ -242,14 +242,31 @@ func TestShortGapsLoseNoPartInSilence(t *testing.T) {
 	}
 }
 
+// The rows lie on rods. If the belt gains one row in each frame, only the parts' places on the rods betray that.
 func TestFullBeltThatRacesGivesAPeriod(t *testing.T) {
-	for step := 4 * usualStep; step <= 9*usualStep; step += usualStep / 2 {
-		c := scene{frames: 30, step: func(int) float64 { return step }}
-		s := newSimulation(inspection.BeltRight, 42, false)
-		s.run(c)
-		if s.periods[1].Reason != inspection.UnobservedTooFast {
-			t.Errorf("%g px in a frame gave the periods %v", step, s.periods)
+	const pitch = 42
+	k := NewTracker(testBelt(inspection.BeltRight))
+	var travel float64
+	var periods []Period
+	for frame := range 40 {
+		if travel += usualStep; frame >= 20 {
+			travel += pitch
 		}
+		var corners []inspection.Point
+		for row := range uint64(40) {
+			random := rand.New(rand.NewPCG(2, row))
+			x := travel + viewLength - pitch*float64(row)
+			if x < 0 || x > viewLength-partSide {
+				continue
+			}
+			for y := 5 + 30*random.Float64(); y < viewLength-50; y += 41 + 30*random.Float64() {
+				corners = append(corners, inspection.Point{X: x, Y: y})
+			}
+		}
+		periods = append(periods, stepWith(k, frame, corners...).Periods...)
+	}
+	if len(periods) == 0 || periods[0].Reason != inspection.UnobservedTooFast || periods[0].From < 15*frameTime {
+		t.Errorf("got the periods %v, want one from frame 20 on", periods)
 	}
 }
 
