@@ -58,9 +58,10 @@ test('a contained board shows why it is held, and what was found', async ({ node
     .toBe('VERDICT_FAIL')
 
   const cleared = defective.find(({ serial }) => serial !== rejected)!.serial
-  await node.post(`v1/results/${(await node.result(cleared)).id}/dispositions`, {
+  const held = await node.result(cleared)
+  await node.post(`v1/results/${held.id}/dispositions`, {
     operator: 'Wang',
-    dispositions: [{ id: 'good', kind: Kind.judgedGood }],
+    dispositions: [{ id: 'good', kind: Kind.judgedGood, revision: held.revision }],
   })
   expect(await interlock(cleared)).toBe(200)
   await review.navigate(`products/${recipe}/containment?id=${id}`)

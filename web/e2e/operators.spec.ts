@@ -101,7 +101,7 @@ test('nothing is decided while the image is loading', async ({ node, page, revie
 
   releaseImages()
   await review.press('KeyF')
-  await expectDecided(review, 1)
+  await expect(review.footer).toContainText('Saving 1…')
 })
 
 test('when the user is known last, keys wait for the answer to the claim', async ({

@@ -159,7 +159,9 @@ test('figures that could not be refreshed are marked as old', async ({ page, rev
   )
   await review.button('Details').click()
   await review.button('By hour').click()
-  await expect(page.getByText('The figures are not up to date: away')).toBeVisible()
+  await expect(
+    page.getByText('The figures are not up to date: The node or its database does not answer.'),
+  ).toBeVisible()
 })
 
 test("any time range can be chosen, on the plant's clock", async ({ page, review }) => {

@@ -272,7 +272,7 @@ const views: View[] = [
   },
   {
     name: 'a decision that the node refuses',
-    mock: (page) => mockJson(page, '**/dispositions', { message: 'no such defect' }, 400),
+    mock: (page) => mockJson(page, '**/dispositions', { code: 3, message: 'no such defect' }, 400),
     act: pressing('KeyF'),
     texts: [
       ['1 decision could not be recorded:', '1 次判定未能记录：'],
