@@ -27,8 +27,9 @@ def encode(frame: np.ndarray, quality: int = 92) -> bytes:
 def write_video(path: pathlib.Path, frames: Iterable[bytes], rate: float, dropped: str = "0") -> pathlib.Path:
     """Writes JPEG files as a video. The frames n for which FFmpeg's expression dropped is true leave a gap in time."""
     command = ["ffmpeg", "-v", "error", "-y", "-f", "image2pipe", "-framerate", f"{rate:.3f}", "-c:v", "mjpeg"]
-    command += ["-i", "-", "-c", "copy", "-bsf:v", "noise=amount=0:drop=" + dropped.replace(",", r"\,"), path]
+    command += ["-i", "-", "-c", "copy", "-bsf:v", "noise=amount=0:drop=" + dropped.replace(",", r"\,"), str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as ffmpeg:
+        assert ffmpeg.stdin
         for frame in frames:
             ffmpeg.stdin.write(frame)
     if ffmpeg.returncode:
@@ -142,7 +143,7 @@ class RenderedBelt:
         start = -50.0
         while len(parts) < count:
             top = random.uniform(50, 120)
-            for place in range(min(random.integers(1, 4), count - len(parts))):
+            for place in range(min(int(random.integers(1, 4)), count - len(parts))):
                 x = start + random.uniform(-4, 4)
                 parts.append(RenderedPart(x, top + 83 * place, seed * 100_000 + len(parts), len(parts) in bad))
             start -= random.uniform(92, 130)

@@ -8,6 +8,7 @@ import argparse
 import contextlib
 import dataclasses
 import datetime
+import io
 import json
 import os
 import pathlib
@@ -30,7 +31,6 @@ from taught_node import ASSAYD, BIN, ROOT, ChildNode, run
 from child_node import end_with_parent, free_address  # isort: skip
 
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-REVIEW_SHARE = 0.02
 MAX_GROWTH = 1.1  # of the memory, from the second fifth of a run to the last
 
 
@@ -64,7 +64,7 @@ class Agent:
         file = work / "cameras.yaml"
         file.write_text(json.dumps({**config, "cameras": {"camera": camera}}))
         with (work / "agent.log").open("a") as log:
-            command = [BIN / "assay", "cameras", "run", "--config", file]
+            command: list[str | pathlib.Path] = [BIN / "assay", "cameras", "run", "--config", file]
             self.process = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=end_with_parent)
 
     def status(self) -> dict[str, Any]:
@@ -222,7 +222,7 @@ class Suite:
         command = [BIN / "assay", "--addr", self.node.grpc, "teach", "--name", name, "--belt", video]
         command += [write_labels(self.work / "labels.json", labels), "--box", ",".join(map(str, belt.box))]
         command += ["--direction", belt.direction, "--all-good", "--grade", "standard", "--release", "--wait=10m"]
-        run(*command, "--review-share", f"{REVIEW_SHARE:.0%}")
+        run(*command, "--review-share", f"{self.arguments.review_share:.1%}")
 
     def real_belts(self) -> list[RealBelt]:
         if self.belts is None:
@@ -308,16 +308,17 @@ class Suite:
         passed = {i for i, record in pairs.items() if judged[record][0]["effective"]["verdict"] == "VERDICT_PASS"}
         bad = {i for i, part in enumerate(belt.parts) if part.is_defective}
         good = len(belt.parts) - len(bad)
+        share = self.arguments.review_share
         flagged = len(pairs.keys() - bad - passed)
         print(
             f"rendered: {len(pairs)} of {len(belt.parts)} parts have their own window, {len(results) - len(pairs)} "
             f"records are extra, {len(agent.periods())} periods; {len(passed & bad)} of {len(bad)} defects pass; "
-            f"{flagged} of {good} good parts are flagged ({flagged / good:.1%}, review share {REVIEW_SHARE:.0%})"
+            f"{flagged} of {good} good parts are flagged ({flagged / good:.1%}, review share {share:.0%})"
         )
         undetermined = len(results) - len(judged)
         self.require(len(belt.parts) - len(pairs) <= undetermined, "rendered: no part passes in silence")
         self.require(not passed & bad, "rendered: no defect passes")
-        self.require(flagged <= 2 * REVIEW_SHARE * good, "rendered: at most twice the review share is flagged")
+        self.require(flagged <= 2 * share * good, "rendered: at most twice the review share is flagged")
 
     def row_speed(self) -> None:
         belt = RenderedBelt.two_lanes(10)
@@ -360,10 +361,12 @@ def main() -> int:
     parser.add_argument("--rows", nargs="+", choices=rows, default=rows)
     parser.add_argument("--belts", nargs="+", help="the real belts to use (default: all that have labels)")
     parser.add_argument("--parts", type=int, default=3000, help="of the row rendered")
+    parser.add_argument("--review-share", type=float, default=0.05, help="default: that of a model of 300 parts")
     parser.add_argument("--seconds", type=int, default=600, help="of each run of the row speed")
     parser.add_argument("--keep", type=pathlib.Path, help="a folder that keeps the logs and the taught products")
     arguments = parser.parse_args()
-    sys.stdout.reconfigure(line_buffering=True)
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
     with tempfile.TemporaryDirectory() as temporary:
         work = (arguments.keep or pathlib.Path(temporary)).resolve()
         work.mkdir(exist_ok=True)
