@@ -50,8 +50,8 @@ type Config struct {
 	// because delayed frames then look fresh.
 	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
 	// With `software`, the camera keeps running, but only the first picture that is exposed after each request is sent.
-	// That needs `delay`, and excludes `ignore_timestamps`. With `free`, each picture counts as a part. Values: `free`,
-	// `software`. Default: `free`.
+	// That needs `delay`, and excludes `ignore_timestamps`. With `free`, each picture counts as a part, unless the
+	// product has a belt. Values: `free`, `software`. Default: `free`.
 	Trigger trigger.Mode `yaml:"trigger,omitempty"`
 	// The time from a picture's exposure until the picture arrives, such as `400ms`. The stream does not reveal this time,
 	// so measure it, and round it up. **If the value is too small, a request can get a picture of the part before.** The

@@ -41,8 +41,8 @@ type UVCConfig struct {
 	// How long the camera may send no frame before it is reported as unreachable. Default: `5s`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 	// With `software`, the camera keeps running, but only one frame is sent for each request. That is the second frame
-	// after the request, because the first may have been exposed before it. With `free`, each frame counts as a part.
-	// Values: `free`, `software`. Default: `free`.
+	// after the request, because the first may have been exposed before it. With `free`, each frame counts as a part,
+	// unless the product has a belt. Values: `free`, `software`. Default: `free`.
 	Trigger trigger.Mode `yaml:"trigger,omitempty"`
 	// The maximum image size. Values: bytes. Default: 64 MiB.
 	MaxBytes int64 `yaml:"max_bytes,omitempty"`
