@@ -1,10 +1,11 @@
 // A newcomer turns a video of a belt into a released product. See docs/how-to/belt.md and docs/tutorials/belt.md.
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from '@playwright/test'
 import { audit } from './support/audit.ts'
+import { startAgent } from './support/cameras.ts'
 import { long } from './support/collection.ts'
-import { dataDir, screenshotDir } from './support/environment.ts'
+import { dataDir, fullSize } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { chooseCheck, Journey } from './support/journey.ts'
 import type { ReviewPage } from './support/review-page.ts'
@@ -21,6 +22,9 @@ test.use({
 type Corners = number[]
 
 const stage = (page: Page) => page.getByRole('application', { name: /^Image to mark/ })
+
+/** The frame that is being marked, once it has arrived. */
+const picture = (page: Page) => page.locator('.belt-stage:not([inert]) canvas')
 
 /** Where a pixel of the frame is on the screen, while the stage shows `view`. */
 async function at(page: Page, [left, top, right]: Corners, x: number, y: number) {
@@ -39,6 +43,7 @@ const isWhole = (box: Corners, view: Corners) =>
 /** Drags around the first whole part and around each cut part, and clicks the others. */
 async function mark(review: ReviewPage, view: Corners, parts: Corners[]) {
   const { page } = review
+  await expect(picture(page)).toBeVisible(long)
   const [first, ...others] = parts.filter((it) => isWhole(it, view))
   await drag(review, view, first)
   for (const [x1, y1, x2, y2] of others) {
@@ -66,6 +71,8 @@ async function teachSurface(review: ReviewPage) {
   await expect(review.button('Create product')).toBeEnabled(long)
 }
 
+const biscuitFrame = [0, 0, 480, 270]
+
 /** The boxes of the rendered biscuits in the two frames that the page proposes. */
 function biscuitsOf(labelFile: string): Corners[][] {
   const { images, annotations } = JSON.parse(readFileSync(labelFile, 'utf8')) as {
@@ -87,7 +94,6 @@ test('a belt is released within 30 clicks and drags of an empty node', async ({
   test.slow()
   await node.cli(['render', '--belt', 'belt'])
   const [first, second] = biscuitsOf(node.path('belt/labels.json'))
-  const frame = [0, 0, 480, 270]
   const job = await Journey.start(page, node.url)
   const look = (view: string) => job.uncounted(() => auditBothSizes(review, view))
 
@@ -96,17 +102,18 @@ test('a belt is released within 30 clicks and drags of an empty node', async ({
   const video = page.getByLabel('Video of the belt')
   await job.uncounted(async () => {
     await video.setInputFiles(node.path('belt/labels.json'))
-    await expect(page.getByRole('alert')).toContainText('no video')
+    await expect(page.getByRole('main').getByRole('alert')).toContainText('no video')
+    await review.screenshot('biscuits-video')
   })
   await video.setInputFiles(node.path('belt/good.mjpeg'))
-  await mark(review, frame, first)
+  await mark(review, biscuitFrame, first)
   await job.uncounted(async () => {
     await page.reload()
-    await expect(review.button(`Frame 1: ${first.length} parts`)).toBeVisible()
+    await expect(review.button(`Image 1: ${first.length} parts`)).toBeVisible()
   })
   await look('biscuits-mark')
-  await review.button('Next frame').click()
-  await mark(review, frame, second)
+  await review.button('Next image').click()
+  await mark(review, biscuitFrame, second)
   await review.button('Follow the parts').click()
 
   await expect(page.getByText('The whole video gives records for 24 parts.')).toBeVisible(long)
@@ -124,7 +131,7 @@ test('a belt is released within 30 clicks and drags of an empty node', async ({
   expect((await collection.json()).items ?? [], 'nothing is good before a person says so').toEqual(
     [],
   )
-  await review.button('These 23 parts are good').click()
+  await review.button('Confirm 23 good parts').click()
   await teachSurface(review)
   await submit(review, 'Create product')
   await job.endJob('belt', 30)
@@ -137,6 +144,124 @@ test('a belt is released within 30 clicks and drags of an empty node', async ({
   await page.goto(`${node.url}#results?id=${called[0].id}`)
   await expect(page.getByTestId('belt-part')).toBeVisible()
   await review.screenshot('biscuits-result')
+})
+
+/** Finds the biscuits in the frame that is being marked. They are redder than the belt, and lie in two lanes. */
+async function shownBiscuits(page: Page): Promise<Corners[]> {
+  await expect(picture(page)).toBeVisible(long)
+  return picture(page).evaluate((canvas: HTMLCanvasElement) => {
+    const copy = new OffscreenCanvas(480, 270).getContext('2d')!
+    copy.drawImage(canvas, 0, 0, 480, 270)
+    const { data } = copy.getImageData(0, 0, 480, 270)
+    const found: number[][] = []
+    for (const top of [0, 135]) {
+      let box: number[] | undefined
+      for (let x = 0; x < 480; x++) {
+        const lane = Array.from({ length: 135 }, (_, i) => top + i)
+        const ys = lane.filter((y) => data[4 * (480 * y + x)] > 140)
+        if (ys.length === 0) box = undefined
+        else if (!box) found.push((box = [x, ys[0], x, ys[0]]))
+        else box.splice(1, 3, Math.min(box[1], ys[0]), x, Math.max(box[3], ys.at(-1)!))
+      }
+    }
+    return found.filter(([left, , right]) => right - left > 12)
+  })
+}
+
+async function followShownBiscuits(review: ReviewPage) {
+  for (const name of [/^Image 1:/, /^Image 2:/]) {
+    await review.button(name).click(long)
+    const parts = await shownBiscuits(review.page)
+    // The belt is empty for a moment when a video starts again.
+    if (parts.some((it) => isWhole(it, biscuitFrame))) await mark(review, biscuitFrame, parts)
+  }
+  await review.button('Follow the parts').click()
+}
+
+test('the editor gets the belt, and the windows with their labels and boxes', async ({
+  node,
+  page,
+  review,
+}) => {
+  test.skip(!fullSize, 'it teaches a second belt')
+  test.slow()
+  await node.cli(['render', '--belt', 'belt'])
+  await Journey.start(page, node.url)
+  await page.getByRole('link', { name: 'From a video of a belt' }).click()
+  await page.getByLabel('Video of the belt').setInputFiles(node.path('belt/mixed.mjpeg'))
+  await followShownBiscuits(review)
+  await page.getByLabel('Highest speed').fill('300', long)
+  await review.button('Try these settings').click()
+  await review.button('See the parts').click(long)
+  for (const n of [5, 10, 15, 20]) await review.button(new RegExp(`^${n}: good`)).click(long)
+  await review.button('Confirm 16 good parts').click()
+  await chooseCheck(page, /^Count by contrast/)
+
+  const items = async () => {
+    const response = await fetch(`${node.url}v1/testsets/mixed`)
+    return ((await response.json()).items ?? []) as { id: string; kind: string }[]
+  }
+  await expect.poll(async () => (await items()).length).toBe(20)
+  const bad = (await items()).filter((it) => it.kind === 'TEST_KIND_DEFECT')
+  expect(bad).toHaveLength(4)
+  const file = await fetch(`${node.url}v1/testsets/mixed/items/${bad[0].id}/image`)
+  expect(await file.text()).toContain('assay-window')
+  await review.screenshot('biscuits-editor')
+  await review.button('Create product').click()
+  // A count does not look for spots, so the gate has judged the windows by their labels.
+  await expect(page.getByText('It would pass 4 images with the label Bad')).toBeVisible(long)
+  const [, draft] = /draft=(\w+)/.exec(page.url())!
+  await node.cli(['recipes', 'release', draft, '--override', '--reason=only counted'])
+  await page.goto(`${node.url}#products/mixed/run`)
+  await expect(page.getByText('This product has a belt')).toBeVisible()
+  await expect(review.button('Use a folder')).toBeHidden()
+  await review.screenshot('biscuits-sources')
+  expect((await node.get<{ yaml: string }>('v1/recipes/mixed/revisions/1')).yaml).toContain(
+    'max_speed_px: 300',
+  )
+  await node.stream([], { recipe: 'mixed', video: 'belt/good.mjpeg' })
+  const verdicts = (await node.results()).map((it) => it.effective?.verdict)
+  expect(verdicts).toEqual(Array(24).fill('VERDICT_PASS'))
+})
+
+test('a belt is taught from a recording, and its camera then sends one record for each part', async ({
+  node,
+  page,
+  review,
+}) => {
+  test.skip(!fullSize, 'the recording takes 20 seconds')
+  test.slow()
+  await node.cli(['render', '--belt', 'belt'])
+  const station = { line: 'line-1', station: 'oven' }
+  const cameras = {
+    top: { video: { path: 'belt/good.mjpeg', rate: 25, loop: true }, simulated: false },
+  }
+  const config = { ...station, nodes: [node.grpcAddress], cameras }
+  writeFileSync(node.path('cameras.yaml'), JSON.stringify(config))
+  await node.post('v1/stations', { ...station, by: 'test' })
+  await Journey.start(page, node.url)
+  startAgent(node)
+
+  await page.getByRole('textbox', { name: 'Product name' }).fill('biscuit')
+  await page.getByRole('link', { name: 'From a video of a belt' }).click()
+  await review.button('Record with a camera').click()
+  await review.button(/oven/).click()
+  await expect(page.getByRole('application')).toContainText('480 × 270 px')
+  await auditBothSizes(review, 'biscuits-record')
+  await review.button('Record 20 s with top').click()
+  await followShownBiscuits(review)
+  await expect(page.getByLabel('The parts move')).toHaveValue('right', long)
+  await review.screenshot('biscuits-recorded')
+  await review.button('See the parts').click()
+  await review.button(/^Confirm \d+ good parts/).click(long)
+  await teachSurface(review)
+  await submit(review, 'Create product')
+  await expect(page.getByText('each part on the belt gets one record')).toBeVisible()
+  await review.button('Go live').click()
+  await review.dialog.getByRole('button', { name: 'Go live' }).click()
+  const windows = async () => (await node.results()).filter((it) => it.frame?.window).length
+  await expect.poll(windows, long).toBeGreaterThanOrEqual(5)
+  await review.screenshot('biscuits-live')
 })
 
 const eggs = join(dataDir, 'belts/eggs_rods.mp4')
@@ -165,12 +290,11 @@ test('real eggs that touch are followed and counted', async ({ node, page, revie
   await page.getByLabel('Images of good parts', { exact: true }).setInputFiles(eggs)
   await review.button('Choose the area').click(long)
   const area = [282, 134, 557, 345]
-  await expect(page.locator('.belt-stage:not([inert]) canvas')).toBeVisible()
+  await expect(picture(page)).toBeVisible()
   await drag(review, [0, 0, 832, 384], area)
   for (const [i, [frame, parts]] of eggsOf(area).entries()) {
-    await review.button(new RegExp(`^Frame ${i + 1}:`)).click()
+    await review.button(new RegExp(`^Image ${i + 1}:`)).click()
     await page.getByRole('slider').fill(frame)
-    await expect(page.locator('.belt-stage:not([inert]) canvas')).toBeVisible()
     await mark(
       review,
       area,
@@ -184,7 +308,6 @@ test('real eggs that touch are followed and counted', async ({ node, page, revie
   process.stdout.write(`${counted}\n`)
   // The truth has 76 eggs in the first 480 frames.
   expect(Number(/\d+/.exec(counted))).toBeGreaterThanOrEqual(76)
-  if (!screenshotDir) return
   await page.getByRole('slider').fill('40')
   await expect(page.locator('[data-counted=true]').first()).toBeVisible()
   await page.waitForLoadState('networkidle')
@@ -192,4 +315,14 @@ test('real eggs that touch are followed and counted', async ({ node, page, revie
   await review.button('See the parts').click()
   await expect(page.locator('.belt-windows canvas[width="240"]').nth(35)).toBeVisible(long)
   await review.screenshot('belt-parts-en')
+  await review.button(/^Confirm \d+ good parts/).click()
+  await teachSurface(review)
+  await submit(review, 'Create product')
+  // The video shows a phone's menu for four seconds, so the belt is unobserved.
+  await node.stream([], { recipe: 'eggs', video: eggs }, 3)
+  const verdicts = (await node.results('page_size=500')).map((it) => it.effective!.verdict)
+  const tally = Map.groupBy(verdicts, (it) => it)
+  for (const [verdict, all] of tally) process.stdout.write(`${all.length} ${verdict}\n`)
+  expect(verdicts).toContain('VERDICT_PASS')
+  expect(verdicts).toContain('VERDICT_UNDETERMINED')
 })

@@ -70,8 +70,8 @@ func setSizes(b *inspection.Belt, marked []markedFrame) error {
 		}
 	}
 	if len(whole) == 0 {
-		return fmt.Errorf("%w: no marked part lies wholly within the belt's box: mark every part in a frame that "+
-			"shows some whole ones", inspection.ErrInvalid)
+		return explained(inspection.ErrInvalid, inspection.Problemf("BELT_NO_WHOLE_PART",
+			"no marked part lies wholly within the belt's box: mark every part in a frame that shows some whole ones"))
 	}
 	width, height := sides(whole)
 	b.PartSize = inspection.Size{Width: round(vision.Median(width)), Height: round(vision.Median(height))}

@@ -57,9 +57,12 @@ func (v *video) record(ctx context.Context, length time.Duration, latest latestI
 		}
 	}
 	if len(frames.times) < 2 {
-		return fmt.Errorf(
-			"%w: the camera has sent no video: let it run freely, without a trigger",
+		return explained(
 			inspection.ErrRefused,
+			inspection.Problemf(
+				"BELT_NO_RECORDING",
+				"the camera has sent no video: let it run freely, without a trigger",
+			),
 		)
 	}
 	return nil

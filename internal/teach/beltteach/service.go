@@ -8,7 +8,6 @@ package beltteach
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -68,6 +67,11 @@ func New(deps Deps) *Service {
 	return &Service{deps: deps, videos: map[string]*video{}, clipCounts: map[string]int{}}
 }
 
+// explained returns an error of the given kind, for which the page has a sentence.
+func explained(kind error, p inspection.Problem) error {
+	return &inspection.ProblemError{Kind: kind, Problem: p}
+}
+
 // keep gives a video its ID, and keeps the video for later requests.
 func (s *Service) keep(ctx context.Context, v *video) {
 	v.id = rand.Text()
@@ -93,8 +97,8 @@ func (s *Service) video(id string) (*video, error) {
 	defer s.mu.Unlock()
 	v := s.videos[id]
 	if v == nil {
-		return nil, fmt.Errorf("%w: this node does not have the video, because it keeps one only for an hour and "+
-			"until a restart: choose the video again", inspection.ErrNotFound)
+		return nil, explained(inspection.ErrNotFound, inspection.Problemf("BELT_VIDEO_GONE", "this node does not "+
+			"have the video, because it keeps one only for an hour and until a restart: choose the video again"))
 	}
 	v.used = time.Now()
 	return v, nil

@@ -72,9 +72,11 @@ func (v *video) receive(file io.Reader) error {
 	v.open = func() (camera.Source, error) {
 		source, err := videofile.Open(videofile.Config{Path: path, NoSerial: true})
 		if errors.Is(err, inspection.ErrUnavailable) { // Trying again does not help, so this is a refusal.
-			return nil, fmt.Errorf("%w: the node cannot decode videos (%s)", inspection.ErrRefused, cause(err))
+			return nil, explained(inspection.ErrRefused,
+				inspection.Problemf("BELT_NO_DECODER", "the node cannot decode videos (%s)", cause(err)))
 		} else if err != nil {
-			return nil, fmt.Errorf("%w: this is no video that Assay can read: %s", inspection.ErrInvalid, cause(err))
+			return nil, explained(inspection.ErrInvalid,
+				inspection.Problemf("BELT_NO_VIDEO", "this is no video that Assay can read: %s", cause(err)))
 		}
 		return source, nil
 	}

@@ -7,6 +7,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { Recipe, Station } from '../../wire.gen.ts'
 import { SerialSource, useCameras } from '../cameras/index.ts'
 import { KnownPart } from '../gauging/KnownPart.tsx'
+import { keysAt, parseRecipe } from '../products/editor/recipe.ts'
 import { inSetup, linkTo as linkToStation, recipesOf, titleOf } from '../stations/api.ts'
 import { StationState } from '../stations/StationState.tsx'
 import { sampleProduct } from '../teach/api.ts'
@@ -30,6 +31,7 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
   const text = useTexts(texts)
   const list = useResource(apiURL('/v1/stations'), 1500)
   const [adding, setAdding] = useState(false)
+  const hasBelt = useHasBelt(active)
   if (!active || !list.value) {
     return list.error ? <ErrorText error={list.error} /> : <p className="muted">{t.loading}</p>
   }
@@ -53,7 +55,7 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
       {stations.map((station) => (
         <StationCard
           key={titleOf(station)}
-          {...{ station, user }}
+          {...{ station, user, hasBelt }}
           recipe={active}
           onChanged={list.reload}
         />
@@ -62,12 +64,15 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
         <>
           <div className="heading start-question">
             <h2>{text.run.question}</h2>
-            <a className="button-secondary" href={linkTo(name, 'images')}>
-              {text.run.tryFiles}
-            </a>
+            {!hasBelt && (
+              <a className="button-secondary" href={linkTo(name, 'images')}>
+                {text.run.tryFiles}
+              </a>
+            )}
           </div>
+          {hasBelt && <p className="muted">{text.run.beltNeedsCamera}</p>}
           <div className="start-sources" onChange={() => setAdding(true)}>
-            <FolderSource recipe={active} onAdded={added} />
+            {hasBelt === false && <FolderSource recipe={active} onAdded={added} />}
             <Card title={text.camera.title} actions={<Camera size={22} aria-hidden />}>
               <StationChoice
                 onChosen={(station) => {
@@ -90,12 +95,23 @@ export function RunTab({ recipe: { name, active }, user, params, reload }: TabPr
         <div className="button-row">
           <button className="button-secondary" onClick={() => setAdding(true)}>
             <Plus size={16} aria-hidden />
-            {text.run.another}
+            {hasBelt ? text.run.anotherCamera : text.run.another}
           </button>
         </div>
       )}
     </>
   )
+}
+
+/** A product with a belt takes no single images. It is undefined until the node has answered. */
+function useHasBelt(recipe?: Recipe | null): boolean | undefined {
+  const route = '/v1/recipes/{name}/revisions/{revision}'
+  const ref = recipe?.ref
+  const { value, error } = useResource(
+    ref && apiURL(route, { path: { name: ref.name, revision: ref.revision } }),
+  )
+  if (!value) return error ? false : undefined
+  return keysAt(parseRecipe(value.yaml) ?? {}, ['belt']).length > 0
 }
 
 function FolderSource({ recipe, onAdded }: { recipe: Recipe; onAdded(): void }) {
@@ -135,11 +151,13 @@ function StationCard({
   station,
   recipe,
   user,
+  hasBelt,
   onChanged,
 }: {
   station: Station
   recipe: Recipe
   user: User
+  hasBelt?: boolean
   onChanged(): void
 }) {
   const { t } = useApp()
@@ -190,7 +208,8 @@ function StationCard({
       <Card title={titleOf(station)} actions={actions}>
         {setsUp && (
           <p>
-            {text.goLiveHint} {rejectsNothing(recipe) && text.nothingRejected}
+            {hasBelt ? text.goLiveBeltHint : text.goLiveHint}{' '}
+            {rejectsNothing(recipe) && text.nothingRejected}
           </p>
         )}
         {!inSetup(station) && !isAssigned && <Note tone="warning">{text.changeover}</Note>}

@@ -1,4 +1,4 @@
-const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
+import { count } from '../../../i18n/helpers.ts'
 
 export const en = {
   title: (n: number, step: string) => `Step ${n} of 4: ${step}`,
@@ -9,7 +9,7 @@ export const en = {
     },
     {
       title: 'Mark the parts',
-      hint: 'Give every part a box in two frames, including the parts that the border cuts.',
+      hint: 'Give every part a box in two images of the video, including the parts that the border cuts.',
     },
     {
       title: 'Check the count',
@@ -17,7 +17,7 @@ export const en = {
     },
     {
       title: 'Say which parts are good',
-      hint: 'Each picture is about the part in its middle. Click a part once if it is bad, and twice to leave it out.',
+      hint: 'Each image is about the part in its middle. Click a part once if it is bad, and twice to leave it out.',
     },
   ],
   back: 'Back',
@@ -33,32 +33,32 @@ export const en = {
   recordHint: 'Let the camera run freely, without a trigger, and start the belt with good parts.',
   recording: 'Recording',
 
-  shortened: (frames: number) => `Only the first ${frames} frames of the video are used.`,
+  shortened: (images: number) => `Only the first ${images} images of the video are used.`,
   drawArea: 'Choose the area',
   areaHint: 'Drag a box around the stretch of the belt on which the parts are clearly seen.',
   markHint: 'Drag a box around the first part. After that, one click on a part is enough.',
-  frames: 'Marked frames',
-  frame: (n: number, boxes: number) => `Frame ${n}: ${parts(boxes)}`,
-  addFrame: 'Add a frame',
+  frames: 'Marked images',
+  frame: (n: number, boxes: number) => `Image ${n}: ${count(boxes, 'part')}`,
+  addFrame: 'Add an image',
   second: (at: string) => `Second ${at} of the video`,
   isFixed: 'To choose another moment, remove the boxes.',
   removeLatest: 'Remove the last box',
   removeSelected: 'Remove this box',
   removeAll: 'Remove all',
-  nextFrame: 'Next frame',
+  nextFrame: 'Next image',
   follow: 'Follow the parts',
   following: 'Learning the parts, and following them through the video',
 
   play: 'Play',
   pause: 'Pause',
   count: (n: number) => `Count: ${n}`,
-  recorded: (n: number) => `The whole video gives records for ${parts(n)}.`,
+  recorded: (n: number) => `The whole video gives records for ${count(n, 'part')}.`,
   settings: {
     direction: 'The parts move',
-    line: 'Counting line (px)',
-    width: 'Window width (px)',
-    height: 'Window height (px)',
-    maxSpeed: 'Highest speed (px per second)',
+    line: 'Counting line, px',
+    width: 'Window width, px',
+    height: 'Window height, px',
+    maxSpeed: 'Highest speed, px per second',
   },
   directions: { right: 'to the right', left: 'to the left', down: 'down', up: 'up' },
   speedHint: (speed: number) => `In the video, the parts move at about ${speed} px per second.`,
@@ -69,6 +69,6 @@ export const en = {
   windows: 'Parts of the video',
   labels: { good: 'good', bad: 'bad', unused: 'left out' },
   labelled: (good: number, bad: number) => `${good} good, ${bad} bad`,
-  confirm: (n: number) => (n === 1 ? 'This part is good' : `These ${n} parts are good`),
+  confirm: (n: number) => `Confirm ${count(n, 'good part')}`,
   storing: 'Saving the belt',
 }

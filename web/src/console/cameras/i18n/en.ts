@@ -62,7 +62,7 @@ export const en = {
   trigger: 'Trigger',
   triggers: byValue({ free: 'Free run', software: 'Software' }),
   triggerHints: {
-    free: 'Every image counts as a part, even if no part is there.',
+    free: 'Every image counts as a part, even if no part is there, unless the product has a belt.',
     software: 'The camera sends one image for each request of a PLC or a pedal.',
   },
   delay: 'Delay of the images',

@@ -59,7 +59,7 @@ export const zh: typeof en = {
   trigger: '触发方式',
   triggers: { free: '连续采集', software: '软件触发' },
   triggerHints: {
-    free: '每张图像都算作一个零件，即使没有零件也是如此。',
+    free: '除非产品使用传送带，否则每张图像都算作一个工件，即使没有工件也是如此。',
     software: 'PLC 或脚踏开关每请求一次，相机发送一张图像。',
   },
   delay: '图像延迟',

@@ -43,6 +43,9 @@ export const en = {
     question: 'Where do the images come from?',
     tryFiles: 'First try some image files',
     another: 'Add a folder or a camera',
+    anotherCamera: 'Add a camera',
+    beltNeedsCamera:
+      'This product has a belt, so it needs the camera of its video, which must run freely, without a trigger.',
     folder: 'A folder',
     folderHint:
       'You get an empty folder. Each image that you copy into it is inspected and recorded as one part.',
@@ -57,6 +60,8 @@ export const en = {
     goLive: 'Go live',
     goLiveHint:
       'Nothing counts yet. Once you go live, each image counts as a part, and good parts pass.',
+    goLiveBeltHint:
+      'Nothing counts yet. Once you go live, each part on the belt gets one record, and good parts pass.',
     nothingRejected:
       'Each suspect part will wait for an operator, because none fails automatically yet.',
     changeover:

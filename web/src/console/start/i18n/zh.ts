@@ -44,6 +44,9 @@ export const zh: typeof en = {
     tryFiles: '先用几张图像试检',
     another: '添加文件夹或相机',
     folder: '文件夹',
+    anotherCamera: '添加相机',
+    beltNeedsCamera:
+      '此产品使用传送带，因此需要拍摄其视频的那台相机，且相机必须连续采集，不使用触发。',
     folderHint: '您将得到一个空文件夹。复制到其中的每张图像都会作为一个工件被检测和记录。',
     useFolder: '使用文件夹',
     useFolderOn: (host) => `使用 ${host} 上的文件夹`,
@@ -54,6 +57,7 @@ export const zh: typeof en = {
     tryHere: '先在此试检',
     goLive: '投入生产',
     goLiveHint: '目前不计入统计。投入生产后，每张图像都计为一个工件，良品将被放行。',
+    goLiveBeltHint: '目前不计入统计。投入生产后，传送带上的每个工件得到一条记录，良品将被放行。',
     nothingRejected: '目前不会自动判为不合格，因此每个可疑工件都要等待操作员复判。',
     changeover: '此工位正在生产另一种产品。请在工位页换型。',
   },
