@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 	"github.com/assay-vision/assay/internal/synthetic/biscuits"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -48,8 +49,9 @@ func (l line) teachBiscuits(dir string) {
 	}
 	testutil.WantText(l.t, l.MustAssay(append(command, "--windows", windows)...),
 		"24 parts of the video get a record", "They move right at 17", "24 windows are in")
-	if status, _ := l.Get("/v1/recipes/biscuit"); status == 200 || len(must(os.ReadDir(windows))) != 24 {
-		l.t.Fatal("want 24 windows and no product, because nobody has said that the parts are good")
+	_, collections := l.Get("/v1/testsets")
+	if strings.Contains(collections+l.MustAssay("recipes"), "biscuit") || len(must(os.ReadDir(windows))) != 24 {
+		l.t.Fatal("want 24 windows, no collection and no product, because nobody has said that the parts are good")
 	}
 	l.MustAssay(append(command, "--good", windows, "--grade=standard", "--size=128", "--release")...)
 	l.WaitRecipeReady("biscuit")
@@ -91,6 +93,11 @@ func TestBeltIsTaughtFromAVideoAndStaysWithItsRecipe(t *testing.T) {
 	}
 	l.MustAssay("recipes", "restore", "biscuit", "--reason", "a test")
 	testutil.WantText(t, l.recipeText("biscuit"), "line_px: 240")
+
+	// Teaching the belt again saves a draft, in which the checks stay as they are.
+	again := l.MustAssay("teach", "--name=biscuit", "--belt", filepath.Join(dir, biscuits.GoodVideo),
+		filepath.Join(dir, biscuits.Labels), "--max-speed=300", "--release")
+	testutil.WantText(t, again+l.recipeText("biscuit"), "is released", "max_speed_px: 300", "window_px: [96, 96]")
 
 	// The detector, its clip and the windows' boxes travel in a product file.
 	file := filepath.Join(dir, "biscuit.zip")
@@ -143,5 +150,12 @@ func (l line) checkNeighboursCodes() {
 		if got := fmt.Sprint(r.Effective.Verdict, " ", r.Frame.Serial); got != want {
 			l.t.Errorf("got %q (%s), want %q", got, r.Primary().Detail, want)
 		}
+		if c.window != nil {
+			poll.UntilTrue(l.t, "the image is stored", func() bool {
+				return l.Result(r.ID).Image.State == inspection.ImageKept
+			})
+		}
 	}
+	// A replay sees the stored windows as the line has seen them.
+	testutil.WantText(l.t, l.MustAssay("replay", "coded", "--since=1h"), "Judged 3 of", "Changed verdicts: 0.")
 }
