@@ -40,6 +40,7 @@ classes:
   "*": {{review_at: {review_at}, reject_at: {reject_at}}}
 """
 
+
 def read_boxes(path: pathlib.Path):
     for number, line in enumerate(path.read_text().splitlines(), 1):
         if not line.strip():
@@ -48,6 +49,7 @@ def read_boxes(path: pathlib.Path):
         if len(fields) != 5 or not 1 <= fields[4] <= len(CLASSES):
             sys.exit(f"{path}:{number}: {line!r}: want x1 y1 x2 y2 type, type 1..{len(CLASSES)}")
         yield fields
+
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -111,6 +113,7 @@ def main() -> None:
         RECIPE.format(budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at)
     )
     print(f"{args.out}: {len(rows)} images, {len(coco['annotations'])} boxes, their templates and a recipe")
+
 
 if __name__ == "__main__":
     main()

@@ -86,14 +86,17 @@ RODS = {
     "TESI98": [(ONE, 129, 47, 230, 214), (TWO, 23, 90, 126, 170)],
 }
 
+
 def assay(child, *command, accepted=(0,)):
     return run(BIN / "assay", "--addr", child.grpc, *command, accepted=accepted)
+
 
 def save(folder, images):
     folder.mkdir()
     for i, image in enumerate(images):
         cv2.imwrite(str(folder / f"{i:03}.jpg"), image, [cv2.IMWRITE_JPEG_QUALITY, 95])
     return folder
+
 
 def cut_out(photo):
     """Returns the wheel of a photograph with some of its belt, and the opacity of each pixel."""
@@ -103,6 +106,7 @@ def cut_out(photo):
     mask = cv2.blur(cv2.dilate(mask, np.ones((31, 31), "u1")), (25, 25))
     x, y, w, h = cv2.boundingRect(mask)
     return photo[y : y + h, x : x + w], mask[y : y + h, x : x + w, None] / np.float32(255)
+
 
 def scatter(belt, wheels, seed):
     """Pastes wheels onto the belt at their own resolution, anywhere, but without touching."""
@@ -114,11 +118,13 @@ def scatter(belt, wheels, seed):
         image[at], taken[at] = opacity * pixels + (1 - opacity) * image[at], True
     return image
 
+
 def burnt(wheel, darkness):
     """Browns a wheel, and leaves the belt between its spokes as it is."""
     pixels, opacity = wheel
     share = np.clip((pixels[..., 2:] - 130.0) / 40, 0, 1)
     return pixels * (1 - share * darkness * np.array([1, 1, 0.85])), opacity
+
 
 def sector(wheel, degrees, start):
     """Keeps a sector of a wheel."""
@@ -127,9 +133,11 @@ def sector(wheel, degrees, start):
     kept = cv2.ellipse(np.zeros((h, w), "f4"), (w // 2, h // 2), (w + h, w + h), start, 0, degrees, 1, -1)
     return pixels, opacity * cv2.blur(kept, (3, 3))[..., None]
 
+
 def enlarged(wheel, factor):
     pixels, opacity = (cv2.resize(plane, None, fx=factor, fy=factor) for plane in wheel)
     return pixels, opacity[..., None]
+
 
 def touched(wheel, other):
     """Lays another part against the right side of a wheel, so that the two overlap by a few pixels."""
@@ -151,6 +159,7 @@ def touched(wheel, other):
     is_second = material(second) | (second[1] > first[1]) & ~material(first)
     return np.where(is_second, second[0], first[0]), np.maximum(first[1], second[1])
 
+
 def inspect(child, recipe, folder):
     """Returns each image's verdict and highest score. An image that could not be judged has the score 1."""
     make_serials_unique(folder)
@@ -161,6 +170,7 @@ def inspect(child, recipe, folder):
         sys.exit(f"The node has not judged every image:\n{out}")
     scores = [1 if a["verdict"] == "UNDETERMINED" else Client(child).score(a) for a in answers]
     return np.array([a["verdict"] for a in answers]), np.array(scores)
+
 
 def wheels_recipe(child, template, temp):
     """Returns the recipe with the finder that the editor proposes for an image of good wheels."""
@@ -174,6 +184,7 @@ def wheels_recipe(child, template, temp):
     finder = json.dumps({key: value for key, value in proposal.items() if value is not None})
     print(f"The proposed finder: {finder}")
     return WHEELS_RECIPE.replace("FINDER", finder)
+
 
 def measure_wheels(child, data, temp, grade, with_control):
     """Teaches from twenty images of three wheels, and returns which bars are met."""
@@ -229,12 +240,15 @@ def measure_wheels(child, data, temp, grade, with_control):
         met[name] = "PASS" not in stopped
     return met
 
+
 def rods_recipe(classes):
     listed = [{"name": name, "number": ROD_CLASSES.index(name) + 1, "pass": True} for name in classes]
     return RODS_RECIPE.format(classes=json.dumps(listed))
 
+
 def as_box(corners):
     return dict(zip(("x1", "y1", "x2", "y2"), corners, strict=True))
+
 
 def overlap(corners, box):
     """Returns the intersection over union of a labelled place and a box of the API."""
@@ -243,6 +257,7 @@ def overlap(corners, box):
     areas = sum((b[2] - b[0]) * (b[3] - b[1]) for b in (corners, other))
     return common / (areas - common)
 
+
 def teachable_classes(names):
     """Returns the classes of which these images have enough examples, which is three from at least two images."""
     images = collections.defaultdict(list)
@@ -250,6 +265,7 @@ def teachable_classes(names):
         for kind, *_ in RODS[name]:
             images[kind].append(name)
     return [kind for kind in ROD_CLASSES if len(images[kind]) >= 3 and len(set(images[kind])) >= 2]
+
 
 def with_screw(data, name):
     """Returns a photograph in which a real screw has slid against the first rod, and that rod's box."""
@@ -273,6 +289,7 @@ def with_screw(data, name):
             image[at][screw] = np.median(image[rod])
             return image, corners
     sys.exit(f"The screw does not fit into {name}.")
+
 
 def measure_rods(child, data, temp, grade):
     """Holds out each image in turn, and prints how its objects are sorted."""
@@ -329,6 +346,7 @@ def measure_rods(child, data, temp, grade):
     print(f"All objects: {dict(sum(counts.values(), collections.Counter()))}")
     print(f"Rods that pass although a screw touches them: {touching_passed} of {len(touching)}", flush=True)
 
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
@@ -350,6 +368,7 @@ def main():
                 met = measure_wheels(child, args.data, temp, args.grade, "control" in args.sets)
     if missed := [name for name, ok in met.items() if not ok]:
         sys.exit("These bars are missed: " + ", ".join(missed))
+
 
 if __name__ == "__main__":
     main()

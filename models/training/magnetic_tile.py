@@ -19,6 +19,7 @@ from collections import defaultdict
 
 NORMAL = "MT_Free"
 
+
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument(
@@ -50,6 +51,7 @@ def main() -> None:
         counts[kind] += 1
     kinds = ", ".join(f"{n} {kind}" for kind, n in sorted(counts.items()))
     print(f"{args.out}: {sum(counts.values())} images; {kinds}")
+
 
 if __name__ == "__main__":
     main()

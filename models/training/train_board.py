@@ -42,11 +42,13 @@ REAL, VAL, DRAWN, DRAWN_TEST = range(4)
 
 # ---- the pack: every image as bits (1 is copper), every box, in one file -------------------------------------------
 
+
 def copper(path):
     grey = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)
     if grey is None or grey.shape != (SIDE, SIDE):
         sys.exit(f"{path}: want an image of {SIDE}x{SIDE}")
     return grey <= 127
+
 
 def read_set(data):
     for kind, split in (REAL, "train"), (VAL, "val"):
@@ -66,6 +68,7 @@ def read_set(data):
                 [b[:4] + [b[4] - 1] for b in boxes],
             )
 
+
 def read_boards(folder):
     for kind, name in (DRAWN, "training"), (DRAWN_TEST, "test"):
         images = folder / name / "images"
@@ -78,6 +81,7 @@ def read_boards(folder):
         for im in coco["images"]:
             template = folder / name / "recipes" / "rendered-detect" / f"{im['reference']}.png"
             yield kind, name, copper(images / im["file_name"]), copper(template), boxes[im["id"]]
+
 
 def pack(args):
     tests, templates, kinds, groups, boxes = [], [], [], [], []
@@ -99,11 +103,14 @@ def pack(args):
     )
     print(f"{args.pack}: {len(tests)} pairs, {len(boxes)} boxes, {args.pack.stat().st_size / 1e6:.1f} MB", flush=True)
 
+
 def unpack(bits):
     return np.unpackbits(bits).reshape(SIDE, SIDE)
 
+
 # ---- planting: defects on templates of the training part, each of which does to the copper what its class says
 # --------
+
 
 def blob(rng, radius):
     """A ragged, tilted ellipse as a mask with its centre in the middle."""
@@ -118,6 +125,7 @@ def blob(rng, radius):
     mask = np.zeros((2 * half + 1, 2 * half + 1), np.uint8)
     cv2.fillPoly(mask, [np.round((points + half) * 16).astype(np.int32)], 1, shift=4)
     return mask, half
+
 
 def stroke(rng):
     """One to three thin lines that wander from the middle, as a pen draws them: arcs that cut a corner off, scratches,
@@ -139,6 +147,7 @@ def stroke(rng):
         x, y = points[int(rng.integers(len(points)))]
     return mask, half
 
+
 def propose_defect(rng, wanted, inside, outside):
     """A place and a radius at which a blob may become a defect of the class. inside and outside are distances to the
     edge."""
@@ -155,6 +164,7 @@ def propose_defect(rng, wanted, inside, outside):
             return x, y, free
         y, x = rng.integers(24, SIDE - 24, 2)
     return None
+
 
 def defect_class(before, mask, value, drawn=False):
     """The class that a change makes of it, None where it is not clear. before is the copper around, mask the change;
@@ -179,11 +189,13 @@ def defect_class(before, mask, value, drawn=False):
         return 0
     return 2 if copper_after == copper_count and (drawn or touched == 1) else None
 
+
 def jitter_edges(rng, mask):
     """The copper with edges that wander by about a pixel, as two scans of one board differ."""
     soft = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1.0)
     noise = cv2.GaussianBlur(rng.normal(0, 1, mask.shape).astype(np.float32), (0, 0), 1.6)
     return (soft + noise * (rng.uniform(0.02, 0.14) / max(float(noise.std()), 1e-6)) > 0.5).astype(np.uint8)
+
 
 def synthesize_defects(job):
     template, seed = job
@@ -234,7 +246,9 @@ def synthesize_defects(job):
             break
     return np.packbits(jitter_edges(rng, test)), boxes
 
+
 # ---- the data, and what is made of it for a step ----
+
 
 class BoardData(torch.utils.data.Dataset):
     """Step k's batch: bytes [n,2,SIDE,SIDE], 0 copper and 255 ground, boxes [n,MAX_BOXES,5] in px, and which images are
@@ -351,8 +365,10 @@ class BoardData(torch.utils.data.Dataset):
             )
         )
 
+
 def to_pixels(bits):
     return (1 - unpack(bits)) * np.uint8(255)
+
 
 def frames_of(boxes, side, rng):
     """What somebody may have framed in an image: most of its defects, and a few places that are none, [k,4] in px."""
@@ -360,6 +376,7 @@ def frames_of(boxes, side, rng):
     others = int(rng.integers(4))
     middle, size = rng.uniform(0, side, (others, 2)), np.exp(rng.uniform(math.log(18), math.log(90), (others, 2)))
     return np.concatenate([found, np.concatenate([middle - size / 2, middle + size / 2], 1)])
+
 
 def annotate(x, frames, rng):
     """Draw frames into an image, with names above them, as people and programs do to show what they found. No answer
@@ -385,6 +402,7 @@ def annotate(x, frames, rng):
             cv2.rectangle(x, (left, top), (right, bottom), 0, 1)
             cv2.putText(x, name, (x0, y0 - 10), cv2.FONT_HERSHEY_SIMPLEX, scale, 0, 1, cv2.LINE_AA)
 
+
 def transform_boxes(boxes, m, t):
     """Boxes of the image as boxes of the input. What is cut to less than 0.6 of its area is not asked for."""
     b = boxes[:, :4] - SIDE / 2
@@ -397,6 +415,7 @@ def transform_boxes(boxes, m, t):
     kind = np.where(boxes[:, 4] < 0, -1, np.where(share >= 0.6, boxes[:, 4], np.where(share > 0.02, -2, -1)))
     return np.column_stack([low, high, kind]).astype(np.float32)
 
+
 def batches(data, args, first):
     """The batches of all steps from the first on, made by other processes in time."""
     return iter(
@@ -405,6 +424,7 @@ def batches(data, args, first):
         )
     )
 
+
 class StepSampler(torch.utils.data.Sampler):
     def __init__(self, first):
         self.first = first
@@ -412,11 +432,14 @@ class StepSampler(torch.utils.data.Sampler):
     def __iter__(self):
         return itertools.count(self.first)
 
+
 # ---- the network ----
+
 
 def conv(i, o, k=3, s=1, p=None, relu=True):
     layers = [nn.Conv2d(i, o, k, s, k // 2 if p is None else p, bias=False), nn.BatchNorm2d(o)]
     return nn.Sequential(*layers, *([nn.ReLU(inplace=True)] if relu else []))
+
 
 class Residual(nn.Module):
     def __init__(self, c):
@@ -425,6 +448,7 @@ class Residual(nn.Module):
 
     def forward(self, x):
         return F.relu(x + self.b(self.a(x)))
+
 
 class Net(nn.Module):
     """Scores as logits [N,C,GRID,GRID] and distances to a box's sides [N,4,GRID,GRID], as logarithms of cells."""
@@ -450,6 +474,7 @@ class Net(nn.Module):
         y = F.pixel_shuffle(self.out(self.head(y)), 2)
         return y[:, : len(CLASSES)], y[:, len(CLASSES) :]
 
+
 def upgrade_weights(state, net):
     """Weights to start net from. Those of this program when it halved the images (up to commit 30af679) are carried
     over: eight channels of the first layer take the means of 2x2 px that the 8x8 convolution saw, the others start
@@ -468,11 +493,13 @@ def upgrade_weights(state, net):
         second[:, k] = state["s4.0.0.weight"][:, plane, y::2, x::2]
     return {**out, "s4.0.weight": first, "s4.0.bias": bias, "s8.0.0.weight": second}
 
+
 def dihedral(x, view):
     """One of the eight ways to mirror and turn a square map: bits of view are columns, rows and the diagonal."""
     dims = [d for bit, d in ((1, -1), (2, -2)) if view & bit]
     x = x.transpose(-1, -2) if view & 4 else x
     return x.flip(dims) if dims else x
+
 
 def predict_view(net, x, view):
     """What net says of x when it is shown turned, turned back."""
@@ -484,6 +511,7 @@ def predict_view(net, x, view):
         sides = [sides[o] for o in order] if view & bit else sides
     return logits, distances[:, sides]
 
+
 def boxes_of(distances):
     """Boxes x1 y1 x2 y2 in input px, of every cell."""
     d = torch.exp(distances.clamp(max=4.0)) * STRIDE
@@ -491,9 +519,11 @@ def boxes_of(distances):
     x, y = at[None, None, :], at[None, :, None]
     return torch.stack([x - d[:, 0], y - d[:, 1], x + d[:, 2], y + d[:, 3]], 1)
 
+
 def pack_pixels(images):
     """Bytes [N,2,SIDE,SIDE] as [N,SIDE,SIDE/4,8]: four px in a row of one plane, then of the other."""
     return images.reshape(-1, 2, SIDE, SIDE // 4, 4).permute(0, 2, 3, 1, 4).reshape(-1, SIDE, SIDE // 4, 8)
+
 
 def packed_conv(first):
     """A convolution of 4x4 px and stride 4 over two planes, as one over fours of px: the same sum, which int8 kernels
@@ -503,9 +533,11 @@ def packed_conv(first):
     rows.bias = first.bias
     return rows
 
+
 def stem_input(fours):
     """Fours of px as what the first layer takes."""
     return fours.permute(0, 3, 1, 2).float() * (1 / 255)
+
 
 class ExportedDetector(nn.Module):
     """What is exported: bytes in, peaks and boxes out. A defect is of one class: a peak beside which another class is
@@ -526,7 +558,9 @@ class ExportedDetector(nn.Module):
         left = torch.where(surest > logits, 1 - torch.sigmoid(surest), torch.ones_like(logits))
         return torch.sigmoid(logits) * (logits == top).float() * left, boxes_of(distances)
 
+
 # ---- what is learnt ----
+
 
 def detection_loss(logits, distances, boxes):
     """Focal loss on Gaussian peaks, and GIoU of the nine cells around each centre."""
@@ -576,6 +610,7 @@ def detection_loss(logits, distances, boxes):
     fit = ((1 - overlap).mean(-1) * here).sum() / count
     return heat + 2 * fit, heat.detach(), fit.detach()
 
+
 def distillation_loss(logits, distances, taught):
     """How far the network is from its teacher where either sees something: divergence of the scores an object, and of
     the logarithms of its sides."""
@@ -593,6 +628,7 @@ def distillation_loss(logits, distances, taught):
     )
     return (divergence * heard).sum() / peaks + sides
 
+
 def giou(a, b):
     inter = (torch.minimum(a[..., 2:], b[..., 2:]) - torch.maximum(a[..., :2], b[..., :2])).clamp(min=0).prod(-1)
 
@@ -603,7 +639,9 @@ def giou(a, b):
     hull = (torch.maximum(a[..., 2:], b[..., 2:]) - torch.minimum(a[..., :2], b[..., :2])).clamp(min=0).prod(-1)
     return inter / union.clamp(min=1e-6) - (hull - union) / hull.clamp(min=1e-6)
 
+
 # ---- how good it is ----
+
 
 def detections(served, data, indices, floor=0.01, batch=50):
     """(image, class, score, box in image px) of every peak that class-wise suppression at 0.45 leaves. served is what
@@ -624,11 +662,13 @@ def detections(served, data, indices, floor=0.01, batch=50):
             out += [(int(image), int(c), float(s), b) for s, c, b in kept]
     return out
 
+
 def iou(a, b):
     w, h = min(a[2], b[2]) - max(a[0], b[0]), min(a[3], b[3]) - max(a[1], b[1])
     if w <= 0 or h <= 0:
         return 0.0
     return w * h / ((a[2] - a[0]) * (a[3] - a[1]) + (b[2] - b[0]) * (b[3] - b[1]) - w * h)
+
 
 def measure(found, truth, indices, limit=0.33):
     """AP per class, the best F-score with its threshold, and the ranked hits."""
@@ -658,10 +698,12 @@ def measure(found, truth, indices, limit=0.33):
         best = max(best, (200 * tp / (tp + fp + total), s))
     return aps, best, ranked, total
 
+
 def f_at(ranked, total, threshold):
     tp = sum(h for s, h in ranked if s >= threshold)
     called = sum(s >= threshold for s, _ in ranked)
     return 200 * tp / max(called + total, 1)
+
 
 def evaluate(served, data, report=print):
     threshold, figures = None, {}
@@ -688,7 +730,9 @@ def evaluate(served, data, report=print):
             )
     return figures
 
+
 # ---- the run ----
+
 
 def train(args):
     device = torch.device(args.device)
@@ -801,6 +845,7 @@ def train(args):
     if not args.no_export:
         export(served, args.out / "1" / "model.onnx")
 
+
 def save_checkpoint(checkpoint, parts, step, spent):
     """Write a checkpoint: the states of parts, a dictionary of networks and optimiser, and how far the run is."""
     torch.save(
@@ -808,6 +853,7 @@ def save_checkpoint(checkpoint, parts, step, spent):
         checkpoint.with_suffix(".tmp"),
     )
     os.replace(checkpoint.with_suffix(".tmp"), checkpoint)
+
 
 def load_checkpoint(checkpoint, parts, device):
     """Bring parts to where a checkpoint was written; returns the step and the seconds spent."""
@@ -817,8 +863,10 @@ def load_checkpoint(checkpoint, parts, device):
     print(f"goes on at step {held['step']}, after {held['spent']:.0f} s", flush=True)
     return held["step"], held["spent"]
 
+
 def to_float(x, device):
     return (x.to(device).float() / 255).contiguous(memory_format=torch.channels_last)
+
 
 def recalibrate_batch_norm(ema, made, batches, device):
     """Batch normalisation's means for the averaged weights, from what they are trained on."""
@@ -831,6 +879,7 @@ def recalibrate_batch_norm(ema, made, batches, device):
         for _ in range(batches):
             ema(to_float(next(made)[0], device))
     ema.eval()
+
 
 def export(served, path):
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -849,6 +898,7 @@ def export(served, path):
         **extra,
     )
     print(f"{path}: {path.stat().st_size / 1e6:.1f} MB", flush=True)
+
 
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -921,6 +971,7 @@ def main():
     if not args.pack.exists():
         pack(args)
     train(args)
+
 
 if __name__ == "__main__":
     main()

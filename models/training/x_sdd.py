@@ -35,6 +35,7 @@ classes:
   "*": {{review_at: {review_at}, reject_at: {reject_at}}}
 """
 
+
 def chosen(data: pathlib.Path, split: str, seed: int):
     """The lines of a split, in the order of its file."""
     listed = data / ("test.txt" if split == "test" else "train.txt")
@@ -53,6 +54,7 @@ def chosen(data: pathlib.Path, split: str, seed: int):
     for name in sorted(classes):
         val.update(draw.sample(sorted(classes[name]), max(1, len(classes[name]) // VAL_EVERY)))
     return [line for line in lines if (line in val) == (split == "val")]
+
 
 def main() -> None:
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -91,6 +93,7 @@ def main() -> None:
         f"{args.out}: {len(lines)} images and a recipe; "
         + ", ".join(f"{n} {name}" for name, n in sorted(counts.items()))
     )
+
 
 if __name__ == "__main__":
     main()

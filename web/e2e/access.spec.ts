@@ -37,7 +37,11 @@ async function confirmLogout(review: ReviewPage): Promise<void> {
 }
 
 /** Sends a request from within the page, with the cookies and headers that the browser adds. */
-function fetchInPage(page: Page, path: string, init?: RequestInit) {
+function fetchInPage(
+  page: Page,
+  path: string,
+  init?: { method?: string; headers?: Record<string, string>; body?: string },
+) {
   return page.evaluate(
     async (request) => {
       const response = await fetch(request.path, request.init)
