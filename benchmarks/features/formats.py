@@ -114,6 +114,7 @@ def python_client(pixels: str, size: str) -> Case:
 
     def run(node: Node) -> None:
         camera = cameras[node]
+        assert camera.stdout
         before = process_ms(camera.pid)
         print(file=camera.stdin, flush=True)
         node.judged(*json.loads(camera.stdout.readline()))

@@ -102,11 +102,12 @@ def png_cases(size: str) -> Iterator[Case]:
         if b".png" not in node.call(f"/v1/export/labels?format={kind}&recipe=fail&lot={lots[node]}"):
             raise RuntimeError("the export has no image")
 
-    for name, run in {
+    runs: dict[str, Callable[[Node], object]] = {
         "save": lambda node: node.call(f"/v1/results/{node.result_id}/png"),
         "labels": functools.partial(export, "coco"),
         "labels-yolo": functools.partial(export, "yolo"),
-    }.items():
+    }
+    for name, run in runs.items():
         yield Case(name, run, lambda: encode(".png", demosaic(bayer())), scenes.add_pass_and_fail, keep_labelled, 3)
 
 

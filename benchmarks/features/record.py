@@ -118,6 +118,9 @@ def cases(size: str) -> Iterator[Case]:
     answer = functools.cache(lambda path: json.loads(get(nodes[0], path)))
     rows = functools.cache(lambda table: flat_table(nodes[0].call(f"/v1/export/{table}?format=csv&recipe=r")))
 
+    def encode_answer(path: str) -> str:
+        return json.dumps(answer(path))
+
     def count_rows(table: str) -> object:
         return rows(table).execute("select count(distinct c0) from t").fetchall()
 
@@ -125,7 +128,7 @@ def cases(size: str) -> Iterator[Case]:
         csv.writer(io.StringIO()).writerows(rows(table).execute("select * from t"))
 
     for name, path in READS.items():
-        yield case(name, path, lambda path=path: json.dumps(answer(path)), 3)
+        yield case(name, path, functools.partial(encode_answer, path), 3)
     # A node remembers the values that it has read, so the first poll is timed on its own.
     yield case("lot-values-first", SUMMARIES["lot-values"][0], functools.partial(count_rows, "values"), 1)
     for name, (path, table) in SUMMARIES.items():

@@ -66,7 +66,8 @@ def cell(value: float | None) -> str:
 
 def print_row(name: str, times: list[float], baseline: float | None, is_judged: bool) -> bool:
     """Returns whether the row keeps its guard."""
-    now, before = [*times, None][:2]
+    now = times[0]
+    before = times[1] if len(times) > 1 else None
     share, guard = now / before if before else None, GUARDS.get(name)
     state = "-" if not is_judged or not guard or share is None else "pass" if share <= guard else "WORSE"
     figures = map(cell, (now, baseline, now / baseline if baseline else None, before, share))

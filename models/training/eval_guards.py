@@ -195,7 +195,7 @@ def count_wheels(plant: Plant, data: pathlib.Path) -> Iterator[Row]:
 def count_rods(plant: Plant, data: pathlib.Path) -> Iterator[Row]:
     """Counts the objects of every second photograph, after learning the others. Clumps of rods are left out."""
     images = [
-        (data / f"photos/rods/{name}.bmp", [Box(*corners, "object") for _, *corners in objects])
+        (data / f"photos/rods/{name}.bmp", [Box(x1, y1, x2, y2, "object") for _, x1, y1, x2, y2 in objects])
         for name, objects in RODS.items()
         if all(kind != CLUMP for kind, *_ in objects)
     ]
