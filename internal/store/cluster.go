@@ -95,10 +95,10 @@ func (p *clusterState) formatInstant(at inspection.Instant) string {
 // station is "LINE/STATION", or "" for any station. p must contain that station's camera registrations.
 func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []inspection.Problem) {
 	doubt := func(j journalRow, problem inspection.Problem) {
-		remedy := fmt.Sprintf("if node %s is running and connected, wait until it has shipped its journal; "+
+		remedy := fmt.Sprintf("if node %s is running and connected, wait until it has sent its results; "+
 			"otherwise start node %[1]s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
 		if p.isReplaced(j) {
-			remedy = fmt.Sprintf("its journal is lost; 'assay cluster forget %s' accepts that", j.node)
+			remedy = fmt.Sprintf("its own copy of the results is lost; 'assay cluster forget %s' accepts that", j.node)
 		}
 		problem.Text += ": " + remedy
 		doubts = append(doubts, problem.With("node", j.node))
@@ -108,7 +108,7 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 		case p.inCurrentGeneration(j):
 		case j.mayHaveLost(station) && !p.isReplaced(j):
 			doubt(j, inspection.Problemf("DATABASE_AWAITS_JOURNAL",
-				"the database lost commits, and %s passes until node %s has shipped its journal again",
+				"the database has lost results, and %s passes until node %s has sent its results again",
 				j.describeStopped(), j.node))
 		case j.mayHaveLost(station) && began <= j.dataLoss:
 			doubt(j, inspection.Problemf("NODE_IMAGES_MISSING",
@@ -124,7 +124,7 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 	// such nodes one lease TTL to reconnect.
 	if p.now < p.server.dataLoss.Add(DefaultLease) && !omitted("generation") {
 		doubts = append(doubts, inspection.Problemf("DATABASE_RECOVERING",
-			"the database lost commits, and the nodes are shipping them again: ask again"))
+			"the database has lost results, and the nodes are sending them again: ask again"))
 	}
 	for _, r := range p.registrations {
 		j, camera := p.journal(r.journal), r.conn.Key.CameraName()
