@@ -24,6 +24,9 @@ lock_tool() { # NAME
   flock 9
 }
 
+# Runs the Python of our scripts. It is one release behind the newest, for which ONNX Runtime has no build yet.
+project_python() { "python$(<"$ASSAY_ROOT/.python-version")" "$@"; }
+
 # No VCS stamp: the version comes in by -ldflags, and a stamp would make a build depend on who owns the checkout.
 # -trimpath keeps the checkout's path out of the cache keys, so a second clone reuses the first one's build.
 # Stack traces and profiles need no DWARF debug information, and the compilers are faster without it. Delve passes
@@ -47,9 +50,6 @@ fi
 export ASSAY_ONNXRUNTIME_VERSION=1.31.1
 export ASSAY_ONNXRUNTIME_OWN="$ASSAY_LIBRARIES/onnxruntime/$ASSAY_ONNXRUNTIME_VERSION/libonnxruntime.so.1"
 export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
-# The Python of our scripts. It is one release behind the newest, for which ONNX Runtime has no build yet.
-ASSAY_PYTHON=python$(<"$ASSAY_ROOT/.python-version")
-export ASSAY_PYTHON
 # For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
 export ORT_DISABLE_TELEMETRY=1
 

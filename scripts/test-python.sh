@@ -13,5 +13,5 @@ environment() { # NAME PYTHON REQUIREMENTS...
 }
 scripts/setup.sh client
 environment oldest /usr/bin/python3 protobuf==4.25.0 grpcio==1.60.0
-environment newest "$ASSAY_PYTHON" mypy opencv-python-headless pypylon
+environment newest project_python mypy opencv-python-headless pypylon
 ASSAY_PYTHONS=$work go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Wheel ./test/acceptance

@@ -127,6 +127,8 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",
 		"UPDATE bucket_cursor SET revision = 1",
+		"INSERT INTO sessions VALUES ('digest', 'Li', 1, '', 2)",
+		"INSERT INTO unobserved_periods VALUES ('L1', 'S1', 'top', 's', 1, 2, 3, NULL, 'frozen', '', 'board', '', 1)",
 		"INSERT INTO consumer_leases VALUES ('mes', 'a', 'b', 1, 2)",
 	))
 	noError(t, s.Close())

@@ -6,7 +6,7 @@ venv=build/eval-taught/venv
 read -ra arguments <<<"${ARGS:-}"
 
 evaluate() { # SCRIPT ARGUMENT...
-  [ -x $venv/bin/pip ] || "$ASSAY_PYTHON" -m venv $venv
+  [ -x $venv/bin/pip ] || project_python -m venv $venv
   $venv/bin/pip install --quiet numpy opencv-python-headless pillow scipy onnxruntime pyyaml
   $venv/bin/python "models/training/$1" ${INSPECTION_DATA:+--data "$INSPECTION_DATA"} "${@:2}"
 }

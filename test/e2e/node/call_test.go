@@ -265,7 +265,7 @@ func TestCallsAtACutOffNodeLeaveOnlyEarlierPartsInDoubt(t *testing.T) {
 	})
 	late := passes(b)
 	received := a.FramesReceived()
-	wantCallError(a, calls.next(late, badRing), codes.Unavailable, "no lease")
+	wantCallError(a, calls.next(late, badRing), codes.Unavailable, "lost contact with the shared database")
 	if got := a.FramesReceived(); got != received {
 		t.Errorf("node a has taken %d frames without a lease", got-received)
 	}

@@ -292,7 +292,7 @@ tools: {best-before: {text: {expect: "{lot} EXP {date}", date_format: DD.MM.YY, 
 		return n.Result(n.Judge(cam, testutil.WithImage(again, im.Pix)).Answer.ID).Frame.Simulated
 	})
 	again.Serial = "P0"
-	testutil.WantText(t, n.Result(n.Judge(cam, again).Answer.ID).Primary().Detail, inspection.ClassLotOrDate)
+	testutil.WantText(t, n.Result(n.Judge(cam, again).Answer.ID).Primary().Detail, "wrong lot or date")
 	n.MustAssay("stations", "live", "line-1/aoi", "--reason", "done")
 	testutil.Eventually(
 		t,
