@@ -67,14 +67,15 @@ def prepare_boards(data: pathlib.Path, home: pathlib.Path) -> Test:
 def prepare_steel(data: pathlib.Path, home: pathlib.Path) -> Test:
     """The set has no good strip, so the recipe tolerates the class red iron."""
     copy_float_model("steel", home)
-    for split in ("val", "train"):
+    unseen = "test" if (data / "x_sdd/test.txt").exists() else "train"
+    for split in ("val", unseen):
         run(sys.executable, HERE / "x_sdd.py", "--data", data / "x_sdd", "--split", split, "--out", home / split)
     (home / "val/recipes").rename(home / "recipes")
     with (home / "recipes/x-sdd.yaml").open("a") as recipe:
         recipe.write("  red iron: {ignore: true}\n")
     (home / "val/images/red iron").rename(home / "good")
     copy(sorted(home.glob("val/images/*/*")), home / "bad")
-    return Test(["-r", "x-sdd", home / "train/images"], "accuracy", lambda r: r["accuracy"])
+    return Test(["-r", "x-sdd", home / unseen / "images"], "accuracy", lambda r: r["accuracy"])
 
 
 def prepare_yolox(data: pathlib.Path, home: pathlib.Path) -> None:
