@@ -42,7 +42,7 @@ func (l *loadedModel) runnableOn(d *device, variants []string) []string {
 }
 
 // forcedIntoOpenVINO returns the names under which OpenVINO runs the variants that do not ask for it. It returns none
-// unless the settings list openVINOCPU, and none for a taught model, because OpenVINO cannot read its int8 graph.
+// unless the settings list openVINOCPU, and none for a taught model, which is faster in ONNX Runtime.
 func (l *loadedModel) forcedIntoOpenVINO(d *device) (names []string) {
 	if !d.prefersOpenVINO || l.forTensors || l.isTaught() {
 		return nil
