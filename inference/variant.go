@@ -25,6 +25,12 @@ func (e *Engine) PrepareVariant(
 	if err != nil {
 		return none, err
 	}
+	var loaded []*loadedModel
+	defer func() {
+		for _, l := range loaded {
+			e.releaseModel(l)
+		}
+	}()
 	var refs []inspection.ModelRef
 	for i, m := range sources {
 		if m.Ref.Name == model.Name && m.Ref.Version == model.Version {
@@ -35,7 +41,7 @@ func (e *Engine) PrepareVariant(
 			if err != nil {
 				return none, err
 			}
-			defer e.releaseModel(l)
+			loaded = append(loaded, l)
 			sources[i] = &alias
 		}
 		refs = append(refs, sources[i].Ref)

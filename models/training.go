@@ -222,10 +222,14 @@ func (d *manifestParser) validateTraining(t Training) {
 	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
 		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")
 	}
-	if len(t.Images) > MaxTrainingImages {
-		d.errorf("training.images", "%d images: want at most %d", len(t.Images), MaxTrainingImages)
+	d.validateTrainingImages(t.Images)
+}
+
+func (d *manifestParser) validateTrainingImages(images []TrainingImage) {
+	if len(images) > MaxTrainingImages {
+		d.errorf("training.images", "%d images: want at most %d", len(images), MaxTrainingImages)
 	}
-	for i, im := range t.Images {
+	for i, im := range images {
 		field := fmt.Sprintf("training.images[%d]", i)
 		if !ValidFile(im.File) || path.Ext(im.File) != ".png" {
 			d.errorf(field+".file", "%q: want a PNG within the version's folder, such as good/0001.png", im.File)

@@ -69,7 +69,9 @@ def cases(size: str) -> Iterator[Case]:
     yield Case("defect", judge_defect, one_pass, install, teach, compares_result=True, verdict="REVIEW")
 
     def look(name: str, route: str) -> Case:
-        return Case(name, lambda node: node.call(f"/v1/results/{node.result_id}/{route}"), None, install, judge_defect, 1)
+        return Case(
+            name, lambda node: node.call(f"/v1/results/{node.result_id}/{route}"), None, install, judge_defect, 1
+        )
 
     yield look("heatmap", "heatmap")
     yield look("nearest-good-image", "taught")

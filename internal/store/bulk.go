@@ -51,15 +51,19 @@ func (s *Store) DisposeBulk(
 				return false, err
 			}
 		}
-		overrules := slices.ContainsFunc(
-			inspection.ActiveDispositions(r.Dispositions),
-			func(earlier inspection.Disposition) bool {
-				return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
-			},
-		)
 		isCurrent := r.Revision == target.Revision
-		return (isCurrent || d.Stops()) && !overrules && checkShowsItsPart(r, d) == nil, nil
+		return (isCurrent || d.Stops()) && !softensDecision(r, d) && checkShowsItsPart(r, d) == nil, nil
 	})
+}
+
+// softensDecision reports whether d would overrule a stricter decision on the frame.
+func softensDecision(r *resultRow, d inspection.Disposition) bool {
+	return slices.ContainsFunc(
+		inspection.ActiveDispositions(r.Dispositions),
+		func(earlier inspection.Disposition) bool {
+			return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
+		},
+	)
 }
 
 // heldByAnother reports whether the frame was put on hold automatically or by a different operator. It checks all

@@ -43,5 +43,6 @@ func correctedExpiryIsReported(t *testing.T, a, b *store.Store) {
 	order("lid", "2030-01-01", "", 1)
 }
 
-func TestCorrectedExpiryIsReported(t *testing.T)            { onOneNode(t, correctedExpiryIsReported) }
+func TestCorrectedExpiryIsReported(t *testing.T) { onOneNode(t, correctedExpiryIsReported) }
+
 func TestIntegrationCorrectedExpiryIsReported(t *testing.T) { onTwoNodes(t, correctedExpiryIsReported) }

@@ -54,7 +54,9 @@ test('an open dialog does not undo a colleague’s switch to setup', async ({
     await node.cli(['stations', mode, 'demo/aoi', '--reason=a new lens'])
   }
   await confirm(page, 'Go live')
-  await expect(review.dialog.getByRole('alert')).toContainText('has meanwhile changed the mode to setup')
+  await expect(review.dialog.getByRole('alert')).toContainText(
+    'has meanwhile changed the mode to setup',
+  )
   expect(await node.get('v1/stations')).toHaveProperty('stations.0.mode', 'STATION_MODE_SETUP')
 })
 

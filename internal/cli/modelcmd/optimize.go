@@ -124,7 +124,8 @@ func (o *optimizer) optimizeOnFiles(
 	for _, why := range files.Sum.GetRejected() {
 		fmt.Fprintln(os.Stderr, "Left out:", cli.OneLine(why))
 	}
-	defer o.showProgress(ctx, client)()
+	stop := o.showProgress(ctx, client)
+	defer stop()
 	return stream.CloseAndRecv()
 }
 

@@ -101,7 +101,7 @@ func TestPaintIsInColourAndOnlyInItsOwnView(t *testing.T) {
 			}, nil
 		}
 		var cache imageCache
-		defer cache.truncate(0)
+		t.Cleanup(func() { cache.truncate(0) })
 		for request := range 8 {
 			job := viewJob{ctx: t.Context(), from: ImageSource{Key: "a", Open: open}, crop: crop}
 			if request%2 == 0 {

@@ -26,10 +26,11 @@ const (
 	MixedVideo = "mixed.mjpeg"
 )
 
-// Size is the size of a frame, and Radius that of a usual biscuit, in px.
+// These are the size of a frame and the radius of a usual biscuit, in px.
 const (
-	Width, Height = 480, 270
-	Radius        = 32
+	Width  = 480
+	Height = 270
+	Radius = 32
 )
 
 const (
