@@ -75,6 +75,7 @@ test('a contained board shows why it is held, and what was found', async ({ node
   for (const { serial } of defective) {
     expect(await interlock(serial)).toBe(serial === rejected ? 409 : 200)
   }
+  await review.navigate('queue')
   await expect(review.remaining).toHaveText(/\b0\b/)
 })
 

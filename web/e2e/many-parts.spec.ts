@@ -80,7 +80,7 @@ test('seven plates give a gauge its limits, and its fault has a name', async ({
     await expectVerdict(page, 'PASS')
     await expect(page.locator('[data-values=width] .good')).toHaveCount(8)
     await page.locator('[data-values=width] .bad').click()
-    await expect(review.button('wide.png: Fail')).toHaveAttribute('aria-current', 'true')
+    await expect(review.button('wide.png: Bad · Fail')).toHaveAttribute('aria-current', 'true')
     await faultQuestion.pressSequentially('Plate too wide')
     await expect(panel(page)).toContainText('Plate too wide')
     await review.screenshot('editor-values')

@@ -108,7 +108,7 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   appendFileSync(recipeFile(node), '# by hand\n')
   await expect.poll(() => node.cli(['recipes', recipe])).toContain('# by hand')
   await review.button(save).click()
-  await expect(page.getByText(/ is active, which is not the one that you saw/)).toBeVisible()
+  await expect(page.getByText('Somebody has changed this meanwhile.')).toBeVisible()
   expect(await main.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
   await review.screenshot('thresholds-stale')
   expect(await allFaults(page)).toEqual([])

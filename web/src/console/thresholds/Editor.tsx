@@ -4,7 +4,9 @@ import type { Changed } from '../../problems/Warnings.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import { useShownSet } from '../collection/context.ts'
 import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
+import { RefusedError, staleStatus } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
+import { useApp } from '../../app/context.ts'
 import { useAnswer } from '../products/try/useAnswer.ts'
 import { Note } from '../ui/layout.tsx'
 import { releaseWith, saveThresholds, type Report } from './api.ts'
@@ -128,6 +130,7 @@ export function Editor({
   const needsReason = useNeedsReason(report.recipe.name)
   const [accepted, setAccepted] = useState<Thresholds>()
   const [sent, setSent] = useState<Thresholds>()
+  const { t } = useApp()
   const { busy, error, gateError, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
@@ -190,7 +193,8 @@ export function Editor({
     run(() =>
       send().then(onReleased, (refusal: unknown) => {
         if (!acceptsAny) setAccepted(undefined) // another objection needs its own consent
-        throw refusal
+        const isStale = refusal instanceof RefusedError && refusal.status === staleStatus
+        throw isStale && !refusal.gateError ? new Error(t.errors.ABORTED) : refusal
       }),
     )
   }
