@@ -36,12 +36,11 @@ async function confirmLogout(review: ReviewPage): Promise<void> {
   await expect(review.dialog.getByLabel('Password')).toBeVisible()
 }
 
+/** The part of RequestInit that can be passed into the page. */
+type PlainRequest = { method?: string; headers?: Record<string, string>; body?: string }
+
 /** Sends a request from within the page, with the cookies and headers that the browser adds. */
-function fetchInPage(
-  page: Page,
-  path: string,
-  init?: { method?: string; headers?: Record<string, string>; body?: string },
-) {
+function fetchInPage(page: Page, path: string, init?: PlainRequest) {
   return page.evaluate(
     async (request) => {
       const response = await fetch(request.path, request.init)
@@ -52,7 +51,7 @@ function fetchInPage(
 }
 
 test('a person logs in, sees only their line, and logs out', async ({ node, page, review }) => {
-  const status = async (path: string, init?: RequestInit) =>
+  const status = async (path: string, init?: PlainRequest) =>
     (await fetchInPage(page, path, init)).status
 
   await review.open(node)
