@@ -26,6 +26,8 @@ type beltState struct {
 	waiting []*boxRequest // waiting has the requests for boxes that are not sent yet, oldest first.
 	// These are the last numbers that a request for boxes, an unobserved period and a report of a period have got.
 	lastRequest, lastPeriod, lastReport uint64
+	// warnedAt is when the stream last logged that it reaches no node.
+	warnedAt time.Time
 }
 
 // boxRequest is one call of FindParts.

@@ -78,8 +78,12 @@ func (s *Stream) connect() *link {
 	defer s.mu.Unlock()
 	s.lastErr = errors.Join(errs...)
 	s.refused = permanentRefusals == len(addrs)
-	s.log.Warn("no node can be reached; frames are kept and answered by the camera's own fallback",
-		"error", s.lastErr, "kept", len(s.frames))
+	// A camera over a belt tries several times a second, which must not flood the log.
+	if s.limitsFor(s.cfg.Recipe).belt == nil || time.Since(s.belt.warnedAt) >= s.cfg.BackoffMax {
+		s.belt.warnedAt = time.Now()
+		s.log.Warn("no node can be reached; frames are kept and answered by the camera's own fallback",
+			"error", s.lastErr, "kept", len(s.frames))
+	}
 	s.broadcast()
 	return nil
 }
