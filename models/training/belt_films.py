@@ -228,7 +228,7 @@ def rtp_packets(jpeg: bytes, size: tuple[int, int]) -> list[bytes]:
 
 @contextlib.contextmanager
 def ip_camera(frames: list[bytes], size: tuple[int, int], rate: int) -> Iterator[str]:
-    """Plays JPEG files in a loop to one client, by RTSP over TCP on a loopback port. Yields the URL."""
+    """Plays JPEG files in a loop to one client at a time, by RTSP over TCP on a loopback port. Yields the URL."""
     packets = [rtp_packets(frame, size) for frame in frames]
     writing = threading.Lock()
 
@@ -249,8 +249,13 @@ def ip_camera(frames: list[bytes], size: tuple[int, int], rate: int) -> Iterator
                     connection.sendall(data)
                 frame += 1
 
-    def serve(server: socket.socket) -> None:
-        with contextlib.suppress(OSError), server.accept()[0] as connection, connection.makefile("rb") as requests:
+    def accept(server: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while True:  # An agent that has fallen behind connects again.
+                serve(server.accept()[0])
+
+    def serve(connection: socket.socket) -> None:
+        with contextlib.suppress(OSError), connection, connection.makefile("rb") as requests:
             while first := requests.read(1):
                 if first == b"$":  # a report of RTCP
                     requests.read(struct.unpack(">BH", requests.read(3))[1])
@@ -266,5 +271,5 @@ def ip_camera(frames: list[bytes], size: tuple[int, int], rate: int) -> Iterator
                     threading.Thread(target=play, args=[connection], daemon=True).start()
 
     with socket.create_server(("127.0.0.1", 0)) as server:
-        threading.Thread(target=serve, args=[server], daemon=True).start()
+        threading.Thread(target=accept, args=[server], daemon=True).start()
         yield f"rtsp://127.0.0.1:{server.getsockname()[1]}/belt"

@@ -246,7 +246,8 @@ class Suite:
 
         video = {"path": str(write_video(self.work / "film.mkv", frames(), belt.rate, film.dropped))}
         if film.kills_node:
-            video["rate"] = belt.rate  # A file would otherwise wait for the node.
+            # Without a rate, a file would wait for the node. At its own rate, it might end before the node is back.
+            video["rate"] = belt.rate / 3
         agent = Agent(self.node, self.work, belt.name, {"video": video})
         if film.kills_node:
             agent.wait_until(lambda status: status["whole"] >= len(film.shows) // 4)
@@ -257,6 +258,7 @@ class Suite:
             self.node.wait_until(self.node.listens)
             run(BIN / "assay", "--addr", self.node.grpc, "status", "--wait", "5m")
             film.fault = (first, agent.status()["whole"])
+            self.require(film.fault[1] < len(film.shows), f"{belt.name}: the killed node is back before the video ends")
         agent.finish()
         return count_film(belt, film, agent)
 
