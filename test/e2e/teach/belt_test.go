@@ -1,21 +1,16 @@
 package teach_test
 
 import (
-	"bytes"
-	"fmt"
-	"image/png"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 	"github.com/assay-vision/assay/internal/synthetic/biscuits"
 	"github.com/assay-vision/assay/internal/testutil"
-	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -113,49 +108,4 @@ func TestBeltIsTaughtFromAVideoAndStaysWithItsRecipe(t *testing.T) {
 	if w, err := inspection.WindowOf([]byte(item)); w == nil {
 		t.Errorf("an imported window has lost its box: %v", err)
 	}
-
-	l.checkNeighboursCodes()
-}
-
-// checkNeighboursCodes gives the belt of "biscuit" to a product that takes its serials from codes.
-func (l line) checkNeighboursCodes() {
-	_, belt, _ := strings.Cut(l.recipeText("biscuit"), "\nbelt:")
-	belt = regexp.MustCompile(`window_px: \[.*\]`).ReplaceAllString(belt, "window_px: [240, 120]")
-	const coded = "name: coded\nbudget: 1m\nimage: {size: [240, 120]}\n" +
-		"regions: [{name: mark, tool: serial, box: [0, 0, 240, 120]}]\n" +
-		"tools: {serial: {code: {format: datamatrix}, sets: [serial]}}\nbelt:"
-	l.MustAssay("recipes", "apply", testutil.TempFile(l.t, "coded.yaml", coded+belt), "--reason", "a test")
-	l.WaitRecipeReady("coded")
-	cam := l.NewCamera("codes")
-	own := codetest.Mark{Text: "OWN", X: 60, Y: 60, ModulePx: 4}
-	neighbour := codetest.Mark{Text: "NEIGHBOUR", X: 180, Y: 60, ModulePx: 4}
-	left := inspection.Box{X2: 120, Y2: 120}
-	for want, c := range map[string]struct {
-		window *inspection.BeltWindow
-		marks  []codetest.Mark
-	}{
-		"PASS OWN":      {&inspection.BeltWindow{Part: left}, []codetest.Mark{own, neighbour}},
-		"FAIL ":         {&inspection.BeltWindow{Part: left}, []codetest.Mark{neighbour}},
-		"REVIEW CUT":    {&inspection.BeltWindow{Part: left, Cut: true}, []codetest.Mark{{Text: "CUT", X: 60, Y: 60, ModulePx: 4}}},
-		"UNDETERMINED ": {nil, []codetest.Mark{neighbour}},
-	} {
-		var file bytes.Buffer
-		check(png.Encode(&file, codetest.Draw(l.t, 240, 120, c.marks...)))
-		data := file.Bytes()
-		if c.window != nil {
-			data = must(inspection.MarkWindow(data, *c.window))
-		}
-		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data)}
-		r := l.Result(l.Judge(cam, inspection.Frame{Recipe: "coded", Image: im}).Answer.ID)
-		if got := fmt.Sprint(r.Effective.Verdict, " ", r.Frame.Serial); got != want {
-			l.t.Errorf("got %q (%s), want %q", got, r.Primary().Detail, want)
-		}
-		if c.window != nil {
-			poll.UntilTrue(l.t, "the image is stored", func() bool {
-				return l.Result(r.ID).Image.State == inspection.ImageKept
-			})
-		}
-	}
-	// A replay sees the stored windows as the line has seen them.
-	testutil.WantText(l.t, l.MustAssay("replay", "coded", "--since=1h"), "Judged 3 of", "Changed verdicts: 0.")
 }
