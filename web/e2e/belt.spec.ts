@@ -283,6 +283,7 @@ function eggsOf([left, top, right]: Corners): [string, Corners[]][] {
 }
 
 test('real eggs that touch are followed and counted', async ({ node, page, review }) => {
+  test.skip(!fullSize, 'it teaches a further belt')
   test.skip(!existsSync(eggs), 'set INSPECTION_DATA to the folder that has belts/eggs_rods.mp4')
   test.slow()
   await Journey.start(page, node.url)
