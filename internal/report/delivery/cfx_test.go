@@ -100,6 +100,7 @@ const wantInspected = `{
 
 func withDefects(serial string, n int) inspection.Entry {
 	e := entry(inspection.Frame{Serial: serial, View: "top"}, inspection.Review)
+	e.Image = inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", e.Key.Seq)}
 	e.Judgement.Recipe = inspection.RecipeRef{Name: "board", Revision: 3}
 	for i := range n {
 		e.Judgement.Defects = append(e.Judgement.Defects, inspection.Defect{

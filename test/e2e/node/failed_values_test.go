@@ -79,8 +79,8 @@ func TestValuesAreToldApartAndPartsCountOnce(t *testing.T) {
 	if charts.GetCharacteristics()[0].GetCount() != 2 || strings.Count(dfq, "K0001/1 ") != 2 {
 		t.Errorf("got %v and\n%s\nwant one value each of GOOD and DUST", &charts, dfq)
 	}
-	testutil.WantText(t, n.MustAssay("export", "values", "--serial", "DARK", "--out", "-"), ",true,,\n")
-	testutil.WantText(t, n.MustAssay("export", "defects", "--out", "-"), ",deviation,", ",mm,,0.3,,,\n")
+	testutil.WantText(t, n.MustAssay("export", "values", "--serial", "DARK", "--out", "-"), ",true,,,\n")
+	testutil.WantText(t, n.MustAssay("export", "defects", "--out", "-"), ",deviation,", ",mm,,0.3,,,,\n")
 	testutil.WantText(t, n.MustAssay("results", string(dusty)), "above_limit deviation")
 	var part assayv1.GetPartResponse
 	n.MustCall("GET", "/v1/parts/"+string(dusty)+"?details=true", "", &part)

@@ -55,7 +55,7 @@ func TestValuesReachRecordExportAndMessage(t *testing.T) {
 		testutil.WantText(t, shown, fmt.Sprintf("brightness %d (100 to 200)", grey))
 
 		table := n.MustAssay("export", "values", "--serial", serial, "--out", "-")
-		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s,,false,,\n", grey, fault))
+		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s,,false,,,\n", grey, fault))
 
 		var resp assayv1.GetPartResponse
 		n.MustCall("GET", "/v1/parts/"+string(o.Answer.ID)+"?details=true", "", &resp)
