@@ -16931,7 +16931,7 @@ components:
           description: Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
         trigger:
           type: string
-          description: 'For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part.'
+          description: 'For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part, unless the product has a belt.'
         delay:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string

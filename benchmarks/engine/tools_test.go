@@ -158,7 +158,7 @@ func BenchmarkTwelveRegions(b *testing.B) {
 		}
 	})
 	// For the model "steel", report the ratio without enforcing maxRatio. This model is so fast that rotating the crops
-	// dominates the time. See docs/known-limits.md.
+	// dominates the time. See benchmarks/tools.md.
 	b.Run("steel", func(b *testing.B) {
 		costOverBareSteps(b, rt, shipped, twelveRegions(b, "steel"), frame)
 	})

@@ -24,7 +24,7 @@ const minCoarseSide = 32
 // coarseSize returns the downsampled size, and the reduction factor of the longer side.
 //
 // Each side is rounded up to an even length that the DFT takes without padding, because OpenCV's phaseCorrelate is half
-// a pixel off if the padded length is odd. See findings/opencv-phasecorrelate-odd-size.sh.
+// a pixel off if the padded length is odd. See test/upstream/opencv-phasecorrelate-odd-size.sh.
 func coarseSize(w, h int) (size image.Point, factor float64) {
 	factor = max(float64(max(w, h))/coarseSide, 1)
 	shrink := func(n int) int {

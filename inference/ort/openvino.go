@@ -102,7 +102,7 @@ func (t target) isOpenVINOOnCPU() bool {
 
 // checkForOpenVINO returns an error for a graph that OpenVINO 2026.5 is known to compute incorrectly. The model's golden
 // set may not catch this, because only some defects are affected: very fine ones (see
-// findings/openvino-fine-scratch.sh), those at the image's edge, or those beside a better box.
+// test/upstream/openvino-fine-scratch.sh), those at the image's edge, or those beside a better box.
 func checkForOpenVINO(graph models.GraphInfo) error {
 	switch {
 	case graph.File.Antialiases():

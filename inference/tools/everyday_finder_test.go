@@ -54,7 +54,7 @@ func TestEverydayFinderOnGoodParts(t *testing.T) {
 
 func TestEverydayFinderOnRods(t *testing.T) {
 	rods := colourPhotos(t, "photos/rods/*.bmp", 15)
-	// The blobs were counted by eye. Rods that touch are one blob.
+	// The counts of blobs are model-labelled. Rods that touch are one blob.
 	blobs := []float64{3, 3, 3, 2, 2, 2, 3, 3, 3, 4, 2, 1, 2, 3, 2}
 	// Two images have clusters of iron powder that are fragments unless the template shows them too. One image has a
 	// screw that is a fragment unless the template shows it. Template 0 shows neither, 9 the screw, and 13 the powder.

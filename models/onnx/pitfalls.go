@@ -19,7 +19,7 @@ func (m *Model) Antialiases() bool {
 
 // HasInt8CeilPool reports whether the main graph has an 8-bit AveragePool with both ceil_mode and count_include_pad.
 // ONNX Runtime computes too small an average where such a window overhangs the input; see
-// findings/onnxruntime-int8-average-pool.sh.
+// test/upstream/onnxruntime-int8-average-pool.sh.
 func (m *Model) HasInt8CeilPool() bool {
 	for _, n := range m.nodes {
 		if firstOr(n.numbers["ceil_mode"], 0) == 0 || firstOr(n.numbers["count_include_pad"], 0) == 0 {

@@ -7671,7 +7671,7 @@ export interface components {
             paced?: boolean;
             /** @description Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial. */
             noSerial?: boolean;
-            /** @description For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part. */
+            /** @description For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default, each of its frames counts as a part, unless the product has a belt. */
             trigger?: string;
             /**
              * @description For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.

@@ -96,7 +96,7 @@ type cocoAnnotation struct {
 }
 
 // writeCOCO writes annotations.json in COCO format. All IDs start at 1, because pycocotools counts an annotation with
-// ID 0 as missed (see findings/coco-id-zero.sh).
+// ID 0 as missed (see test/upstream/coco-id-zero.sh).
 func (s *dataset) writeCOCO() error {
 	classes := s.classes()
 	images := []cocoImage{}

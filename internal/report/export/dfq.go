@@ -78,7 +78,7 @@ func (e *Exporter) writeDFQ(ctx context.Context, q inspection.Query, w io.Writer
 	count := 0
 	for i, p := range parts {
 		// Write each part's values directly after the part's description. The library aqdefreader 1.3.0 assigns every
-		// value to the most recently described part (see findings/dfq-values-go-to-last-part.sh).
+		// value to the most recently described part (see test/upstream/dfq-values-go-to-last-part.sh).
 		p.describe(&text, i+1, count+1)
 		p.list(&text, count+1)
 		count += len(p.characteristics)

@@ -2397,7 +2397,7 @@ type NewCamera struct {
 	// Set this for a folder whose file names are not serials, for example because a code or a PLC gives the serial.
 	NoSerial bool `protobuf:"varint,7,opt,name=no_serial,json=noSerial,proto3" json:"no_serial,omitempty"`
 	// For a USB or IP camera: with "software", it sends one frame for each request. With "free", which is the default,
-	// each of its frames counts as a part.
+	// each of its frames counts as a part, unless the product has a belt.
 	Trigger string `protobuf:"bytes,20,opt,name=trigger,proto3" json:"trigger,omitempty"`
 	// For an IP camera, the time by which its pictures arrive late. The trigger "software" needs it.
 	Delay         *durationpb.Duration `protobuf:"bytes,21,opt,name=delay,proto3" json:"delay,omitempty"`
