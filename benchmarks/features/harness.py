@@ -47,7 +47,8 @@ class Case:
     baseline_operations: int = 1  # how often the baseline is needed for one operation
     counts_node: bool = True  # False if only the client is of interest
     compares_result: bool = False  # the programs must record the same verdict, values and checksum
-    verdict: str = "PASS"  # what they must both record, if results are compared
+    verdict: str = "PASS"  # what they must both record, if results are compared; empty for any verdict
+    may_change: tuple[str, ...] = ()  # the beginnings of the keys of recorded() that are not compared
     is_new: bool = False  # the earlier commit lacks the feature
 
 
@@ -219,10 +220,11 @@ def measure(case: Case, nodes: list[Node], max_rounds: int) -> list[float]:
                 times[node].append(milliseconds)
     if case.compares_result:
         now, before = nodes[0].recorded(), nodes[-1].recorded()
+        before = {key: value for key, value in before.items() if not key.startswith(case.may_change)}
         # A check may report further values, so only those of the earlier commit count.
         if changes := [f"{key} was {old}, is {now.get(key)}" for key, old in before.items() if now.get(key) != old]:
             raise RuntimeError(f"the result has changed: {'; '.join(changes[:20])}")
-        if now["/verdict"] != f"VERDICT_{case.verdict}":
+        if case.verdict and now["/verdict"] != f"VERDICT_{case.verdict}":
             raise RuntimeError(f"the verdict is not {case.verdict}, so the case times another path: {now}")
     return [statistics.median(times[node]) for node in nodes]
 

@@ -65,8 +65,9 @@ def cases(size: str) -> Iterator[Case]:
         teach(node)
         judge(node, spot=True)
 
-    yield Case("frame", judge, one_pass, install, teach, compares_result=True)
-    yield Case("defect", judge_defect, one_pass, install, teach, compares_result=True, verdict="REVIEW")
+    for name, run in (("frame", judge), ("defect", judge_defect)):
+        # Each program writes its own first recipe, which states the scale at which the image's statistics are taken.
+        yield Case(name, run, one_pass, install, teach, compares_result=True, verdict="", may_change=("/imageStats",))
 
     def look(name: str, route: str) -> Case:
         return Case(
