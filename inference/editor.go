@@ -11,7 +11,7 @@ import (
 
 // editorLane keeps the recipe editor's trials out of the way of production. An inference worker cannot be preempted,
 // and nobody knows how long an unfinished recipe takes. A trial is therefore decoded, located and checked on threads
-// of its own, and only the runs of its models go to the inference workers. See ADR 0156.
+// of its own, and only the runs of its models go to the inference workers. See ADR 0175.
 type editorLane struct {
 	batcher *Batcher
 	// runs is a semaphore that admits one model run for each inference worker.

@@ -16,7 +16,7 @@ const (
 // core for seconds while another core is idle. Both workers then run at half speed.
 //
 // Pinning is turned off when the load is low or another program is using the core. In those cases the kernel does
-// better on its own. See docs/adr/0120.
+// better on its own. See docs/adr/0009.
 type pinning struct {
 	// wall and cpu add up the elapsed time and the CPU time of recent batches. If cpu is much smaller than wall,
 	// another program is using the worker's core.

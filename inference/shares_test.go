@@ -375,7 +375,7 @@ func TestNeitherBudgetNorCamerasNorCreditsBuyALargerShare(t *testing.T) {
 }
 
 // Shares must cost nothing while the device can keep up. Near and beyond its capacity, the floors pin the price that
-// ADR 0185 states.
+// ADR 0009 states.
 func TestSharesKeepTheGoodputOfEqualLines(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates an hour of load")

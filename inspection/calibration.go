@@ -43,7 +43,7 @@ func (o Optics) String() string {
 }
 
 // Calibration corrects image points for lens distortion and perspective. It is valid for the plane in which the
-// calibration target (a dot grid) lay. A Calibration is never modified. See ADR 0097.
+// calibration target (a dot grid) lay. A Calibration is never modified. See ADR 0140.
 type Calibration struct {
 	Sensor  string  `json:"sensor"` // The calibration applies only to frames with this Sensor and Size.
 	Size    Size    `json:"size"`

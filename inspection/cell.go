@@ -11,7 +11,7 @@ import (
 // start at 1, in the top left of the template image. The zero value means that the region does not repeat.
 //
 // A Cell is stored as part of the region's name, so that records, messages and clients need no extra field for it (ADR
-// 0126).
+// 0071).
 type Cell struct{ Row, Column int }
 
 // Name returns the name of this cell of a repeated region, such as pocket-r2c3.

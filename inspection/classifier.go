@@ -31,7 +31,7 @@ const (
 // WholeImage is the name of the region under which a recipe without tools records its Classifier's answer.
 const WholeImage = "image"
 
-// ClassifierRules contains a recipe's rules for a taught classifier, which gives each region exactly one class (ADR 0153).
+// ClassifierRules contains a recipe's rules for a taught classifier, which gives each region exactly one class (ADR 0196).
 type ClassifierRules struct {
 	Classes    []SortClass
 	FailUnsure bool // FailUnsure makes an unsure answer give FAIL instead of REVIEW.

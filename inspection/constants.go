@@ -10,7 +10,7 @@ import (
 
 // ConstantUser is a Checker whose settings may be valid for only one camera. Such settings are called constants, and
 // include scales, offsets, colours and grey levels. Before the tool may judge a camera's frames, its constants must be
-// recorded as valid for that camera. See ADR 0116.
+// recorded as valid for that camera. See ADR 0140.
 type ConstantUser interface {
 	// Constants describes the camera-specific settings that the tool uses for the given view and camera setup.
 	Constants(r *Recipe, view string, o Optics) Constants

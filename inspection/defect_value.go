@@ -48,7 +48,7 @@ func (j *Judgement) Fails(d Defect, c Characteristic) bool {
 }
 
 // DecidedCalls lists which of an image's reported defects operators confirmed or dismissed, by region and measurement
-// (ADR 0117). It is zero if the image was only labelled good or bad as a whole, as happens with uploaded files, spot
+// (ADR 0177). It is zero if the image was only labelled good or bad as a whole, as happens with uploaded files, spot
 // checks and recipes without tools.
 type DecidedCalls struct {
 	// Confirmed lists the regions and measurements that operators confirmed as defective. It is empty if an operator

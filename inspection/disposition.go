@@ -47,7 +47,7 @@ type Disposition struct {
 	Class string `json:"class,omitempty"` // Class is the defect class that the operator chose from the recipe.
 	Code  string `json:"code,omitempty"`  // the plant's defect code for Class
 	// ClassNumber is set if the operator gave a class to the region of a classifier's defect. Class is then the name of
-	// that class. Kind is FalseCall if the class passes in the region, and RealDefect if it does not (ADR 0179).
+	// that class. Kind is FalseCall if the class passes in the region, and RealDefect if it does not (ADR 0143).
 	ClassNumber int `json:"class_number,omitempty"`
 	// Box is where the operator marked a missed defect, in frame pixels. It is zero if no box was drawn.
 	Box Box `json:"box,omitzero"`

@@ -2,7 +2,7 @@ package inspection
 
 import "slices"
 
-// SkipsReview returns the value of Judgement.EjectOnly for j, which was judged with the recipe r (ADR 0160). It is true
+// SkipsReview returns the value of Judgement.EjectOnly for j, which was judged with the recipe r (ADR 0143). It is true
 // if the recipe has the key eject_only, and j fails for a called defect. A fallback verdict and an unfit image always
 // need review, because a dim lamp, for example, would otherwise scrap good parts unnoticed. The receiver may be nil.
 func (r *Recipe) SkipsReview(j *Judgement) bool {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Fault is a way in which a tool fails a part, and to which a recipe can give the plant's own name. See ADR 0152.
+// Fault is a way in which a tool fails a part, and to which a recipe can give the plant's own name. See ADR 0071.
 type Fault string
 
 // The faults, as a recipe writes them.

@@ -1,7 +1,7 @@
 package inspection
 
 // LeaseChange records that a node acquired or gave up a station's lease. Only the lease holder may answer the station's
-// PLC. Each record applies until the station's next record. See ADR 0063.
+// PLC. Each record applies until the station's next record. See ADR 0048.
 type LeaseChange struct {
 	Line    string `json:"Line"`
 	Station string `json:"Station"`

@@ -3,7 +3,7 @@ package inspection
 import "slices"
 
 // Interview collects the questions that Assistant.Propose has for the user, and supplies the answers given so far. The
-// editor asks for a new proposal after each answer, so the node keeps no state. See ADR 0139.
+// editor asks for a new proposal after each answer, so the node keeps no state. See ADR 0175.
 type Interview struct {
 	Answers   map[string]string // Answers maps a Question.ID to the ID of the chosen option.
 	Questions []Question        // Questions lists what Ask has been called with, in order.

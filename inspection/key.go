@@ -38,7 +38,7 @@ func (k FrameKey) CameraName() CameraName {
 const callSession = "call:"
 
 // CallKey returns the key of the frame that the camera sends in a unary call with the given idempotency key. Each call
-// is a session of one frame, because sequence numbers within a session would put the calls in an order (ADR 0165).
+// is a session of one frame, because sequence numbers within a session would put the calls in an order (ADR 0003).
 func (c CameraName) CallKey(idempotencyKey string) FrameKey {
 	return FrameKey{Line: c.Line, Station: c.Station, Camera: c.Camera, Session: callSession + idempotencyKey, Seq: 1}
 }

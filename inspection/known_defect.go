@@ -3,7 +3,7 @@ package inspection
 import "slices"
 
 // KnownDefect is what people have said about the defect in a bad image. It decides which calls count as finding that
-// defect, wherever misses are counted. The zero value is a defect of which nothing is known. See ADR 0194.
+// defect, wherever misses are counted. The zero value is a defect of which nothing is known. See ADR 0177.
 type KnownDefect struct {
 	Marks   []Box  // Marks shows the defects, or the bad objects, in frame pixels. Without marks, any place counts.
 	Class   string // Class is the defect's class, if it is known. It matters only if it is a fault of a code.

@@ -47,7 +47,7 @@ func (r *Recipe) ImageNeeds() ImageNeeds {
 // LimitsFor derives the image limits of every kind of product from measurements of good images, which must all have one
 // SharpnessScale. The limits accept those images with a wide margin, but refuse a failed lamp, half the light, and a
 // lens that is clearly out of focus. If the images differ in size, any size is allowed. Without an image, there is no
-// limit. See ADR 0176, and benchmarks/tools.md for the rates on real images.
+// limit. See ADR 0175, and benchmarks/tools.md for the rates on real images.
 func LimitsFor(good []ImageFacts, needs ImageNeeds) (limits ImageLimits) {
 	if len(good) == 0 {
 		return limits

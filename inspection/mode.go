@@ -7,7 +7,7 @@ import (
 )
 
 // Mode says whether a station is in production or is being set up. Only frames taken in production are recorded as
-// parts. The values are stored in the database. See ADR 0080.
+// parts. The values are stored in the database. See ADR 0027.
 type Mode string
 
 // The modes. A station that was never switched is in production.

@@ -33,7 +33,7 @@ func ObjectMeasures() []ObjectMeasure {
 type Range struct{ Min, Max float64 }
 
 // ObjectRanges contains the ranges in which the measures of a good object lie. A model cannot check them, because it
-// sees a crop that has been scaled to its input. See ADR 0193.
+// sees a crop that has been scaled to its input. See ADR 0180.
 type ObjectRanges struct {
 	// Class is the SortClass.Number of the objects that are meant. The number 0 means all other objects.
 	Class int

@@ -11,7 +11,7 @@ const TaughtSpotCheck = "1/20"
 
 const (
 	// Passed frames with high defect scores are reviewed more often. The highest-scoring fifth is sampled at three
-	// times the average rate (ADR 0093).
+	// times the average rate (ADR 0177).
 	upperStratumOneIn = 5
 	upperStratumBoost = 3
 	// rankedScores is the number of recent scores against which a new score is ranked.

@@ -95,7 +95,7 @@ type TestItem struct {
 	At     time.Time
 }
 
-// ClassLabel is the class that an engineer has given to one region of a test image (ADR 0154).
+// ClassLabel is the class that an engineer has given to one region of a test image (ADR 0196).
 type ClassLabel struct {
 	Region string `json:"region"`
 	// Crop is where the region lay, as in RegionResult. It finds the region again after the region was renamed.

@@ -7,7 +7,7 @@ import (
 )
 
 // Trial captures each tool's input and output while a user tries a recipe on one frame. The recipe editor's overlays
-// and suggestions can then be computed afterwards, without tying up an inference thread. See ADR 0122.
+// and suggestions can then be computed afterwards, without tying up an inference thread. See ADR 0175.
 type Trial struct {
 	// Colour asks the engine to decode a colour image in colour even if no tool needs that yet, so that a tool can
 	// propose to check a colour.

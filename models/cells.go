@@ -15,7 +15,7 @@ const (
 )
 
 // Cells names the grid cells of a model that inspects an area cell by cell. Each cell has its own memory bank of good
-// examples. The first byte of the model's input is an index into Cells, and selects the bank. See ADR 0134.
+// examples. The first byte of the model's input is an index into Cells, and selects the bank. See ADR 0100.
 type Cells []string
 
 // CellOf returns the name of region g in a Cells list: g.Name if g is one cell of a grid, and Undivided otherwise.

@@ -12,7 +12,7 @@ const UnsureAt = 0.5
 // MinLead is how far the score of a taught classifier's best class must be ahead of the second best for a clear answer.
 const MinLead = 0.25
 
-// UnsureReasons names the tests that can make a taught classifier unsure (ADR 0178). Their scores follow the score of
+// UnsureReasons names the tests that can make a taught classifier unsure (ADR 0196). Their scores follow the score of
 // the label "unsure", which is their maximum.
 var UnsureReasons = []string{"close", "missing", "unfamiliar", "colour", "exposure"}
 

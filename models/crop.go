@@ -23,7 +23,7 @@ const (
 )
 
 // CropSpec says how a recipe cuts a model's input out of a frame, but not where. A taught model works only on crops like
-// those that it has learned, because the same part at another scale or angle looks like a defect to it. See ADR 0199.
+// those that it has learned, because the same part at another scale or angle looks like a defect to it. See ADR 0074.
 type CropSpec struct {
 	// How the crop follows the part. Values: `none`, `translation`, `rigid`, `silhouette`, `objects`, `upright_objects`.
 	// Default: unknown.

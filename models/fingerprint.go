@@ -14,7 +14,7 @@ import (
 
 // Fingerprint identifies bytes within one process, and is much cheaper to compute than their SHA-256. It is built on
 // GMAC with a random key, so nobody can prepare two files with the same fingerprint. For that to hold, a fingerprint
-// must never be stored, logged or sent. See ADR 0156.
+// must never be stored, logged or sent. See ADR 0062.
 type Fingerprint [sha256.Size]byte
 
 const fingerprintBlock = 256 << 10

@@ -187,7 +187,7 @@ const (
 	// DecodeScaled decodes a JPEG at 1/2, 1/4 or 1/8 size, provided that the result is large enough for the model's
 	// input.
 	DecodeScaled Decode = "scaled"
-	// DecodeBinned averages blocks of pixels before it cuts out a large located part. See ADR 0157.
+	// DecodeBinned averages blocks of pixels before it cuts out a large located part. See ADR 0100.
 	DecodeBinned Decode = "binned"
 )
 

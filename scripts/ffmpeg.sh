@@ -14,7 +14,7 @@ upstream=https://ffmpeg.org/releases/$name.tar.xz
 # Debian has the same file, but only until its next update.
 debian=${DEBIAN_MIRROR:-http://deb.debian.org/debian}/pool/main/f/ffmpeg/ffmpeg_$ASSAY_FFMPEG_VERSION.orig.tar.xz
 
-# docs/how-to/cameras.md lists these containers and codecs. RTSP, TLS and V4L2 are not FFmpeg's work: see docs/adr/0043.
+# docs/how-to/cameras.md lists these containers and codecs. RTSP, TLS and V4L2 are not FFmpeg's work: see docs/adr/0131.
 options=(
   --prefix=/ --enable-shared --disable-static --disable-debug --disable-autodetect --enable-zlib
   --disable-all --disable-network --enable-{avcodec,avformat,swscale} --enable-protocol=file

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes our Huffman decoder against libjpeg's own, under AddressSanitizer and UndefinedBehaviorSanitizer (ADR 0059).
+# Fuzzes our Huffman decoder against libjpeg's own, under AddressSanitizer and UndefinedBehaviorSanitizer (ADR 0054).
 # FUZZTIME is in seconds (default 60s). LD_LIBRARY_PATH selects another build of libjpeg-turbo.
 # A failing input is left in build/fuzz-jpeg. Give it as the argument to run it again.
 set -euo pipefail

@@ -28,7 +28,7 @@ const (
 )
 
 // link is the router's model of the network connection to one peer: a first-in, first-out queue with a measured rate.
-// See ADR 0188. Router.mu guards it.
+// See ADR 0029. Router.mu guards it.
 type link struct {
 	roundTrip    time.Duration // roundTrip is the network time of a request without an image.
 	nanosPerByte float64

@@ -17,7 +17,7 @@ const (
 )
 
 // reduction describes how a frame could travel as a reduced image, which has only the pixels that the recipe's models
-// see. The zero value means that the frame can only travel whole. See ADR 0187.
+// see. The zero value means that the frame can only travel whole. See ADR 0029.
 type reduction struct {
 	bytes     int                 // bytes is the size of the reduced image.
 	forecast  inspection.Forecast // forecast is this node's time to make the reduced image.

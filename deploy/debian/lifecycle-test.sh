@@ -17,7 +17,7 @@ systemctl -q is-active assayd
 libraries=$(ldd /usr/bin/assayd | wc -l)
 echo "installed and running; lines of ldd: $libraries (at most 8)"
 [ "$libraries" -le 8 ]
-# Benchmarks run as root. The service must get the same tuning in its sandbox (ADR 0012).
+# Benchmarks run as root. The service must get the same tuning in its sandbox (ADR 0009).
 slowed=$(for thread in "/proc/$(property MainPID)"/task/*; do cat "/proc/${thread##*/}/timerslack_ns" || true; done | grep -cx 2000000)
 echo "threads with a timer slack of 2 ms: $slowed (want 1)"
 [ "$slowed" = 1 ]

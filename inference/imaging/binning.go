@@ -7,7 +7,7 @@ import (
 )
 
 // Binning averages each block of n x n pixels into one pixel. These constants decide which pixels a model with
-// Spec.Binned sees, so they must never change. See ADR 0157.
+// Spec.Binned sees, so they must never change. See ADR 0100.
 const (
 	// The binning rises by one for every shrinkPerStep by which a model shrinks a crop: it is 2 from four times, and 3
 	// from seven times. Coarser pixels would blur a thin scratch.

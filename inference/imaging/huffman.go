@@ -16,7 +16,7 @@ import (
 // huffman.h uses a private interface, so it is enabled only for these versions. Debian 12 and 13 have 2.1.5.
 var fuzzedLibjpegs = []string{"2.1.5"}
 
-// CheckFastJPEG returns nil if this package's fast Huffman decoder is used for baseline JPEGs (ADR 0059). Otherwise the
+// CheckFastJPEG returns nil if this package's fast Huffman decoder is used for baseline JPEGs (ADR 0054). Otherwise the
 // error explains why not. The fallback is libjpeg's decoder, which is slower but gives the same pixels.
 func CheckFastJPEG() error { return fastJPEGProblem() }
 

@@ -1,6 +1,6 @@
 // A Huffman decoder for sequential JPEG with one scan (ITU-T T.81, annex C and F.2.2), which takes the place of
 // libjpeg's. It accepts only scans that are exactly as the standard says. It gives up on any other, and the caller then
-// decodes the file again without it. See ADR 0059, and run `make test SUITE=jpeg` after a change.
+// decodes the file again without it. See ADR 0054, and run `make test SUITE=jpeg` after a change.
 
 #ifndef ASSAY_HUFFMAN_H
 #define ASSAY_HUFFMAN_H

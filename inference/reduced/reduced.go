@@ -1,6 +1,6 @@
 // Package reduced implements inspection.FormatReduced, a compact format for storing inspected frames. A reduced copy
 // contains only the pixels that the recipe's tools used, together with the part's pose and the image statistics. The
-// pixels are stored losslessly, so running the same tools again gives the same scores. See ADR 0102.
+// pixels are stored losslessly, so running the same tools again gives the same scores. See ADR 0132.
 //
 // A file consists of one line of JSON, followed by the pixels of each patch.
 package reduced

@@ -71,7 +71,7 @@ func (s Standing) Preference(deficit float64, left, enough, takes time.Duration)
 func SimilarBudgets(a, b time.Duration) bool { return a > b/2 && b > a/2 }
 
 // Fairness tracks missed deadlines for each camera so that they can be spread evenly, as in deficit round robin. The
-// zero value is ready for use. It is not safe for concurrent use. See docs/adr/0120.
+// zero value is ready for use. It is not safe for concurrent use. See docs/adr/0009.
 type Fairness struct {
 	missRate float64
 	cameras  map[inspection.CameraName]*cameraAccount

@@ -7,7 +7,7 @@ import (
 )
 
 // A guest is a frame that a peer has forwarded although it could be in time on that peer. A run cannot be interrupted,
-// so a node accepts only as many guests as cannot make its own lines late. See docs/adr/0186.
+// so a node accepts only as many guests as cannot make its own lines late. See docs/adr/0029.
 
 // localNeeds describes what a line's frames need if they come from this node's own cameras. Each value moves at once
 // towards a greater need, and only slowly towards a smaller one.

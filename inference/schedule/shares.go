@@ -22,7 +22,7 @@ const (
 
 // Shares divides a resource between production lines by max-min fairness: lines that want more than the resource has
 // get equal shares, and what one line leaves unused goes to the others. The resource consists of equal units, such as a
-// device's executors or a semaphore's slots. Shares is not safe for concurrent use. See docs/adr/0185.
+// device's executors or a semaphore's slots. Shares is not safe for concurrent use. See docs/adr/0009.
 //
 // Each line has a debt, which grows while the line holds units. The line with the lowest debt has precedence, as in
 // fair queueing. All debts are forgiven at the rate that a further line could get: the unused part of the resource, but

@@ -23,7 +23,7 @@ const (
 
 // Yields reports whether work with this priority and deadline must give way to production frames. Only bulk work
 // without a deadline is throttled in this way, for example a replay of stored images. Bulk work with a deadline gets
-// the normal share of its priority. See docs/adr/0075.
+// the normal share of its priority. See docs/adr/0177.
 func Yields(priority inspection.Priority, deadline time.Time) bool {
 	return priority == inspection.PriorityBulk && deadline.IsZero()
 }

@@ -1,6 +1,5 @@
 // Package autolimit proposes the limits of a recipe's tools from what they have measured on many good parts, and lets
-// labelled images choose among the tools' candidates for other settings. It knows no kind of tool. See ADR 0151
-// and ADR 0175.
+// labelled images choose among the tools' candidates for other settings. It knows no kind of tool. See ADR 0175.
 package autolimit
 
 import (

@@ -8,7 +8,7 @@ import (
 
 // Cutoff is a lower limit that good images alone must not raise, such as the share of the calipers that must agree. Ten
 // clean parts may all reach 100 %, and yet the next part has a reflection. So a cutoff rises only to stop a bad image
-// that would pass, and falls only to let a good image be measured. See ADR 0201.
+// that would pass, and falls only to let a good image be measured. See ADR 0175.
 type Cutoff struct {
 	// Reading names the number that must reach the cutoff. Its Reading.Room is the step in which that number changes.
 	Reading string

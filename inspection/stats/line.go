@@ -23,7 +23,7 @@ type LineFrame struct {
 // LineSample estimates a production line's error rates from the frames that operators reviewed. The zero value is an
 // empty sample.
 //
-// Frames are not equally likely to be reviewed, so it uses stratified sampling (ADR 0093). Frames with reported defects
+// Frames are not equally likely to be reviewed, so it uses stratified sampling (ADR 0177). Frames with reported defects
 // form one stratum. Passed frames are split into strata by their chance of a random spot check. There is no estimate
 // without spot checks, or until every stratum has a reviewed frame.
 //

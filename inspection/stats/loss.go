@@ -12,7 +12,7 @@ import (
 
 // Loss is the reason why the first-pass yield lacks a part. It is a kind, such as "late", or a kind with a name, such
 // as "defect:crack". The empty Loss means that no reason is known. The values are part of the API and the database, so
-// never rename one. See ADR 0142.
+// never rename one. See ADR 0052.
 type Loss string
 
 // The kinds of Loss.

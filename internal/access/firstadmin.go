@@ -26,7 +26,7 @@ const (
 	firstAdminAuthor = "first-admin link"
 )
 
-// FirstAdmin manages the one-time link that creates the first account (ADR 0082). The link appears only in the node's
+// FirstAdmin manages the one-time link that creates the first account (ADR 0066). The link appears only in the node's
 // log and data directory, so a stranger on the network cannot claim the account first. FirstAdmin is safe for
 // concurrent use.
 type FirstAdmin struct {

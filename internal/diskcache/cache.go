@@ -1,5 +1,5 @@
 // Package diskcache keeps results that are slow to compute in a folder of bounded size, with one file for each entry.
-// Teaching uses it for crops and features (ADR 0155).
+// Teaching uses it for crops and features (ADR 0136).
 //
 // The cache reports no errors, because an entry that is missing, damaged or unwritable is simply computed again. Several
 // processes may share a folder, and anybody may delete it at any time.

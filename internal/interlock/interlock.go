@@ -2,7 +2,7 @@
 //
 // Sources.Check is the entry point. It collects facts about the part's run, applies the rules, and returns a Decision.
 // Only this package can create a Decision that allows a part, so other code cannot mistake a stored PASS for
-// permission. Each rule has its own file, and rules.go lists the rules in order. See ADR 0111.
+// permission. Each rule has its own file, and rules.go lists the rules in order. See ADR 0055.
 //
 // The package does no I/O, and is independent of storage and network protocols.
 package interlock

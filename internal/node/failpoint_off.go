@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
-// withFailpoint is a no-op in production builds. Test builds use it to crash the process; see docs/adr/0006.
+// withFailpoint is a no-op in production builds. Test builds use it to crash the process; see docs/adr/0001.
 func withFailpoint(s pipeline.Store) pipeline.Store { return s }
 
 // withSleep returns r unchanged in production builds. Test builds use this hook to slow models down.

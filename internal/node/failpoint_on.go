@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
-// withFailpoint wraps s to inject the fault that the environment variable ASSAY_FAILPOINT names (see docs/adr/0006):
+// withFailpoint wraps s to inject the fault that the environment variable ASSAY_FAILPOINT names (see docs/adr/0001):
 //   - after-commit:N kills the process with SIGKILL after the N-th new result is committed, but before the reply is
 //     sent. N counts from 1.
 //   - no-record discards all results, as a baseline for benchmarks.

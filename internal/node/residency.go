@@ -21,7 +21,7 @@ const (
 	standbyGrace = 10 * time.Second
 )
 
-// residency is what a node remembers in order to decide which recipes stay in memory. See ADR 0189.
+// residency is what a node remembers in order to decide which recipes stay in memory. See ADR 0029.
 type residency struct {
 	mu sync.Mutex
 	// ownOrders contains the stations with a job order whose cameras were last seen at this node.

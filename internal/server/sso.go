@@ -16,7 +16,7 @@ import (
 )
 
 // ProxyConfig configures single sign-on: which reverse proxies are trusted, and which headers carry the user and groups
-// (ADR 0079).
+// (ADR 0066).
 type ProxyConfig struct {
 	Networks []netip.Prefix // addresses of the trusted proxies; empty disables single sign-on
 	// Secrets contains the shared secrets that authenticate a proxy. It is required if Networks is set.

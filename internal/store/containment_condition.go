@@ -12,7 +12,7 @@ import (
 
 // A containment is a background job that finds wrongly passed parts and puts them on hold. The code in this file stops
 // those parts from passing before the job reaches them. Once a containment is applied, a part is refused until each of
-// its affected frames has been found clean, put on hold, or excluded as impossible to judge. See ADR 0077.
+// its affected frames has been found clean, put on hold, or excluded as impossible to judge. See ADR 0078.
 
 // These are the values of the column containment_items.state, which tracks each frame's progress through a containment.
 const (

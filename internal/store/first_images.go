@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// A part may be photographed several times, but statistics must use only one image per part (ADR 0118). This file picks
+// A part may be photographed several times, but statistics must use only one image per part (ADR 0052). This file picks
 // that image when results are read, so that recording a frame needs no extra work.
 
 // maxEarlierImages limits the search for a part's earlier measurements to this many images.

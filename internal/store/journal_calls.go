@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// This file contains the rules for unary calls in a cluster. See ADR 0202.
+// This file contains the rules for unary calls in a cluster. See ADR 0028.
 //
 // A node admits a call only while it has its lease, and answers the call only when the result is in the database. So
 // when a node is lost, the other nodes know that it has judged no image that arrived after its lease had expired.

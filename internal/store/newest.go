@@ -33,7 +33,7 @@ func (m frameInfo) captureOrder() int64 {
 // but simulated frames do not. The argument `connected` lists the station's connected cameras. The error wraps
 // inspection.ErrNotFound if the station has no result.
 //
-// An index on capture time would add a page write to every commit (ADR 0011), so NewestResult compares the capture
+// An index on capture time would add a page write to every commit (ADR 0065), so NewestResult compares the capture
 // times of just a few candidates:
 //   - The last results received from each camera.
 //   - Each connected camera's frame with the highest sequence number. It may not be among the last received if a clock

@@ -12,7 +12,7 @@ import (
 )
 
 // These constants control the partitions of the shared database. Each partition contains the results recorded in one
-// period of time. See ADR 0035 and the SQL functions in migrations/postgres.
+// period of time. See ADR 0065 and the SQL functions in migrations/postgres.
 
 const (
 	// partitionsKept is the number of partitions into which the retention period is divided. The number is small,

@@ -8,7 +8,7 @@ import (
 
 // Restoring a backup rewinds the revision counter. Downstream systems keep only a part's highest revision, so they
 // would ignore new changes. After a restore, the counter therefore jumps ahead to a value derived from the current
-// time, which exceeds any number issued before. See ADR 0112.
+// time, which exceeds any number issued before. See ADR 0064.
 
 const (
 	// After a restore, the revision counter jumps to revisionsPerSecond times the seconds since numberEpoch. That

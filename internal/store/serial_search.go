@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Searching by the end of a serial number uses segments instead of an index (ADR 0086), because an index of reversed
+// Searching by the end of a serial number uses segments instead of an index (ADR 0065), because an index of reversed
 // serials would cost a random page write per frame. A segment is one long string with the serials of segmentResults
 // changed results, built by a background job. A search scans the segments and verifies each match in the results table.
 const (

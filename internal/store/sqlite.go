@@ -21,7 +21,7 @@ const journalLimit = 64 << 20
 
 // pageSize is the page size of a new SQLite database, in bytes. Existing databases are not changed. Pages are small
 // because recording a frame changes a few bytes in each of about 30 pages, and SQLite always writes whole pages. See
-// ADR 0011.
+// ADR 0065.
 const pageSize = 2048
 
 // checkpointPages is the length of the write-ahead log, in pages, that triggers a checkpoint. It equals SQLite's

@@ -18,7 +18,7 @@ const returnGrace = 10 * time.Second
 
 // StationLeases assigns each PLC-triggered station to one node, which keeps the station for as long as it renews its
 // lease in the database. Changes of lease holder are noticed through the journal's heartbeat, without extra polling.
-// See ADR 0063.
+// See ADR 0048.
 //
 // Renewed and Valid are safe for concurrent use. The other methods must not be called concurrently.
 type StationLeases struct {

@@ -159,7 +159,7 @@ const codeSeparator = "\t"
 // packCode returns the value to store in stats_defects.code. For a failed measurement, it joins the defect code, the
 // region and the measurement's name.
 //
-// They share a column because a separate table would add a row to each commit (ADR 0117).
+// They share a column because a separate table would add a row to each commit (ADR 0177).
 func packCode(d stats.Defect) string {
 	if d.Failed == (inspection.Characteristic{}) {
 		return keyText(d.Code)

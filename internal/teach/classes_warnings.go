@@ -9,7 +9,7 @@ import (
 )
 
 // unseenClasses lists, for each class, the regions in which it must fail but has no example. A classifier can recognise
-// such a region by its surroundings, and give it the usual class whatever it shows (ADR 0178).
+// such a region by its surroundings, and give it the usual class whatever it shows (ADR 0196).
 func unseenClasses(t worker.TrainTask, sorted worker.Sorted) (unseen []*assayv1.ClassRegions) {
 	seen := map[[2]string]bool{}
 	for _, e := range t.New {

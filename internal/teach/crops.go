@@ -10,7 +10,7 @@ import (
 )
 
 // recordCrops writes into t which crops and which background the named model has learned, so that it is never released
-// beside a recipe that gives it others (ADR 0199). The model was taught for recipe r, unless it came with a new recipe.
+// beside a recipe that gives it others (ADR 0074). The model was taught for recipe r, unless it came with a new recipe.
 func recordCrops(t *models.Training, r *inspection.Recipe, model string, made Taught) (err error) {
 	if len(made.Recipe.YAML) > 0 {
 		if r, err = recipe.Parse("the new recipe", made.Recipe.YAML, made.Recipe.Templates); err != nil {

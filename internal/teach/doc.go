@@ -1,5 +1,5 @@
 // Package teach teaches models on a running node from the images of a product's collection, which include the decisions
-// that operators make during review (ADR 0046). Package worker does the training.
+// that operators make during review (ADR 0136). Package worker does the training.
 //
 // The package uses these terms:
 //   - A decision is an image of the collection that an operator has labelled, and for which no engineer has chosen a

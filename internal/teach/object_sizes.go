@@ -105,7 +105,7 @@ func limitsWithCut(all []inspection.Object) map[inspection.ObjectMeasure]inspect
 	return limits
 }
 
-// limitsOf returns the range of each measure that the objects have, with room for further good objects (ADR 0193).
+// limitsOf returns the range of each measure that the objects have, with room for further good objects (ADR 0180).
 func limitsOf(good []inspection.Object) map[inspection.ObjectMeasure]inspection.Range {
 	const (
 		// A silhouette depends on the light, and on the neighbours that reach into the object's box.

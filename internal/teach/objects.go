@@ -126,7 +126,7 @@ func withVersions(r *inspection.Recipe, versions []inspection.ModelSelector) *in
 	return &pinned
 }
 
-// objectChoice decides which objects of a task's images are taught (ADR 0182).
+// objectChoice decides which objects of a task's images are taught (ADR 0180).
 type objectChoice struct {
 	rules objectRules
 	task  *worker.TrainTask

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// RejectNotes says what becomes of the verdict FAIL when e replaces a taught model by another version (ADR 0144). If
+// RejectNotes says what becomes of the verdict FAIL when e replaces a taught model by another version (ADR 0094). If
 // reject_at equals review_at, a note states the share of good parts that will fail. Any other reject_at is named if it
 // is removed or moved.
 func (s *Service) RejectNotes(e draft.Effect) (notes []inspection.Problem) {

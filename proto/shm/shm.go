@@ -1,5 +1,5 @@
 // Package shm passes large raw images through shared memory, from a camera client to a node on the same Linux host. It
-// only transports images, and does not interpret them. See ADR 0044.
+// only transports images, and does not interpret them. See ADR 0003.
 //
 // gRPC cannot pass file descriptors, so the node listens on a second Unix socket. Each connection to that socket has a
 // pool of numbered buffers, called slots. The protocol is:

@@ -345,7 +345,7 @@ test('capsules are collected from a folder, confirmed and taught', async ({
   await review.button('Collect the next 140 parts').click()
   await expect(page.getByText('Waiting for 140 more parts')).toBeVisible()
   const folder = await openFolder(review)
-  // These JPEGs are smaller than a reduced image, so a node keeps them whole anyway (ADR 0102). A PNG arrives as raw pixels, as from a camera.
+  // These JPEGs are smaller than a reduced image, so a node keeps them whole anyway (ADR 0132). A PNG arrives as raw pixels, as from a camera.
   const send = async (files: string[], prefix = '') => {
     for (const file of files) {
       writeFileSync(

@@ -1,4 +1,4 @@
-// Only a loss needs consent: a better draft is released with one confirmation, and a blind one is refused (ADR 0200).
+// Only a loss needs consent: a better draft is released with one confirmation, and a blind one is refused (ADR 0074).
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { long } from './support/collection.ts'
 import { field } from './support/editor.ts'

@@ -8,7 +8,7 @@
 //	libonnxruntime_providers_cuda.so   -> cuda-1.31.1-0a1b2c3d/libonnxruntime_providers_cuda.so
 //	cuda-1.31.1-0a1b2c3d/              all libraries and licences
 //
-// OpenVINO has a folder beside these, such as openvino-2026.5.1-0a1b2c3d, and no links. See docs/adr/0061.
+// OpenVINO has a folder beside these, such as openvino-2026.5.1-0a1b2c3d, and no links. See docs/adr/0054.
 package cudalibs
 
 import (

@@ -1,6 +1,6 @@
 // Package colourarea implements the tool that measures how much of a region has a given colour or grey. It checks, for
 // example, that a cap, a label or a bead of glue is present. Colours are compared in HSV, because a shadow changes a
-// pixel's brightness but hardly its hue or saturation. See ADRs 0150 and 0176.
+// pixel's brightness but hardly its hue or saturation. See ADRs 0140 and 0175.
 package colourarea
 
 import (

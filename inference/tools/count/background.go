@@ -10,7 +10,7 @@ import (
 )
 
 // correction says how a region's background is made even before the region is segmented. The zero value changes
-// nothing. See ADR 0148.
+// nothing. See ADR 0180.
 type correction struct {
 	shading bool // shading turns the flat-field correction on.
 	// maxRailArea is the largest total area of the rails that are painted over, in square px.

@@ -15,7 +15,7 @@ import (
 
 // finder is a count with `find_only`. It hands every blob above a least area to another check, whatever its size and
 // shape. Since nobody knows how many objects to expect, a missed object would not show in their number. The finder
-// therefore subtracts the background, and reports everything else that stands out from it as a defect. See ADR 0181.
+// therefore subtracts the background, and reports everything else that stands out from it as a defect. See ADR 0180.
 type finder struct {
 	object string
 	// background is the colour of the empty background. It is nil if the recipe does not state it.

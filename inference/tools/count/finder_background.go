@@ -8,7 +8,7 @@ import (
 )
 
 // A finder must distrust the background that it has fitted. A dim lamp, or a sheet that covers the belt, is fitted like
-// any other background, and the image then looks like an empty belt, or like one with bad parts. See ADR 0195.
+// any other background, and the image then looks like an empty belt, or like one with bad parts. See ADR 0180.
 var backgroundChanged = inspection.Problemf(
 	"BACKGROUND_CHANGED",
 	"the background does not look as it did in the template: check the light, and whether something covers the background",

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inference/vision"
 )
 
-// reading is one way to see the objects in the image of a good part. See ADR 0139.
+// reading is one way to see the objects in the image of a good part. See ADR 0175.
 type reading struct {
 	id      string // id is that of the option in the editor's question.
 	checker checker

@@ -2,7 +2,7 @@
 //
 // A row of calipers finds each edge with subpixel accuracy, and a line or circle is fitted to the calipers that agree.
 // To look for burrs and chips, narrow calipers then trace that edge side by side. To convert pixels to real units, the
-// gauge uses the camera's calibration and measurements of masters (parts of known size). See ADR 0150.
+// gauge uses the camera's calibration and measurements of masters (parts of known size). See ADR 0140.
 package gauge
 
 import (

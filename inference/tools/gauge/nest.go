@@ -21,7 +21,7 @@ type edgeReading struct {
 }
 
 // askWhichEdge handles a part that lies in a nest, where the outer edge is the nest's. Given the measurement with the
-// current g.features, it returns the features and the measurement that the user means. See ADR 0139.
+// current g.features, it returns the features and the measurement that the user means. See ADR 0175.
 func (g *checker) askWhichEdge(good inspection.GoodPart, m measurement, isNew bool) ([]feature, measurement) {
 	const (
 		apartPx = 4 // Readings that differ by less come from the same edge.

@@ -12,7 +12,7 @@ import (
 // side by side along the fitted shape, and each finds where its profile crosses the grey level of the edge.
 //
 // They use that level instead of a peak of the derivative, because a caliper that runs along the flank of a burr or a
-// thread sees a long ramp without a clear peak. A faint mark, such as lint, never reaches the level. See ADR 0150.
+// thread sees a long ramp without a clear peak. A faint mark, such as lint, never reaches the level. See ADR 0140.
 
 // trace replaces the points of e by those of the narrow calipers, fits the shape again, and records where the calipers
 // find no edge. It returns false if hardly any of them finds the edge.

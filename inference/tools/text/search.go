@@ -11,7 +11,7 @@ import (
 
 // This file decides which of the lines around a region is the region's own. The choice depends only on the places of
 // the lines, and is made before anything is read, so a right text on another line cannot excuse a wrong one. See ADR
-// 0158.
+// 0071.
 
 const (
 	maxNeighbours = 8 // the highest value of lines_above and lines_below

@@ -1,6 +1,6 @@
 // Package text implements the tool that verifies a printed line, such as a lot number or date (optical character
 // verification, OCV). It uses the PP-OCR text recognition model. Instead of reading the line and comparing strings, it
-// computes the probability that the line shows the expected text. See ADR 0099.
+// computes the probability that the line shows the expected text. See ADR 0071.
 package text
 
 import (

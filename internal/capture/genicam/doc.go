@@ -5,7 +5,7 @@
 //
 // A Source yields one acquisition for each frame ID: an 8-bit raw image if the whole frame arrived, and otherwise a
 // camera.ErrAcquisition. A camera outage is reported as a single ErrAcquisition, because the number of frames lost is
-// unknown. See ADR 0041.
+// unknown. See ADR 0131.
 //
 // The package does not depend on Assay's nodes, recipes or parts.
 package genicam

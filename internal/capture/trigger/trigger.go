@@ -1,5 +1,5 @@
 // Package trigger gives a software trigger to a camera that can only run freely, such as a webcam or an IP camera. The
-// camera keeps running, and the package picks one of its frames for each request. See ADR 0204.
+// camera keeps running, and the package picks one of its frames for each request. See ADR 0131.
 //
 // The package must not depend on a kind of camera, on nodes or on how a frame is judged.
 package trigger

@@ -73,7 +73,7 @@ func (s server) readPair(certFile, keyFile string) (tls.Certificate, error) {
 }
 
 // issue returns a new key and its certificate as PEM. If ca is nil, the certificate is self-signed. The certificate is
-// valid from 1970 and never expires, because an unattended installation could not renew it (ADR 0025).
+// valid from 1970 and never expires, because an unattended installation could not renew it (ADR 0066).
 func issue(template *x509.Certificate, ca *tls.Certificate) (certPEM, keyPEM []byte, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -6,7 +6,7 @@
 // See ADR 0048.
 //
 // In a cluster, only the node that has a station's lease accepts the station's requests. The period for which it has
-// the lease is called a lease term. See ADR 0063.
+// the lease is called a lease term. See ADR 0048.
 //
 // The package is independent of wire protocols. It reports a part as OK only if package interlock lets the part pass.
 package arming

@@ -49,7 +49,7 @@ type Cluster struct {
 }
 
 // leaseManager acquires and releases station leases for this node, and tracks the lease holders of all stations. See
-// ADR 0063.
+// ADR 0048.
 type leaseManager struct {
 	Cluster
 	stations *Stations

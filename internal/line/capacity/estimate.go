@@ -19,7 +19,7 @@ const (
 	// variation of the time between parts, and cs is that of the processing time.
 	variability = 0.25
 	// These constants estimate the CPU time to receive, check and store a frame, which is spent outside the inference
-	// engine. See ADR 0121.
+	// engine. See ADR 0009.
 	overheadPerFrame = 2 * time.Millisecond
 	overheadPerByte  = time.Nanosecond
 	// pause is the longest time without a frame before a station is considered stopped. It is also the window over

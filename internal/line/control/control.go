@@ -1,5 +1,5 @@
 // Package control routes calls from line controllers, such as PLCs, to the node that has the station's lease, so that a
-// controller may connect to any node. See ADR 0063.
+// controller may connect to any node. See ADR 0048.
 //
 // It does not check permissions, which is the job of the server that received the call.
 package control

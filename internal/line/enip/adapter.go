@@ -1,6 +1,6 @@
 // Package enip connects PLCs to Assay over EtherNet/IP, as an adapter with class 1 implicit I/O. It relays a PLC's
 // cyclic data to a node, and the node's reply back to the PLC. It does not interpret the data: every OK and every
-// heartbeat comes from the node. See ADR 0128.
+// heartbeat comes from the node. See ADR 0130.
 package enip
 
 import (

@@ -20,7 +20,7 @@ const takeoverPending = "this node was restored from a backup, so it connects to
 	"bucket yet: once the old node has stopped, confirm the takeover on the page or with 'assay takeover'"
 
 // Takeover is an admin's confirmation that a restored node replaces the node whose backup it has. While the takeover is
-// pending, the old node may still be running, so the restored node must leave the plant's devices alone. See ADR 0141.
+// pending, the old node may still be running, so the restored node must leave the plant's devices alone. See ADR 0064.
 //
 // A Takeover is safe for concurrent use.
 type Takeover struct {

@@ -5,7 +5,7 @@
 // recipe names as their origin is bound automatically. Without an origin, the first camera to use them is. At any other
 // camera the tool gives UNDETERMINED until a person confirms it with a known part.
 //
-// The package is independent of the kinds of tool. See ADRs 0116 and 0140.
+// The package is independent of the kinds of tool. See ADR 0140.
 package binding
 
 import (

@@ -1,5 +1,5 @@
 // Package calibration creates and stores camera calibrations, which remove lens distortion and perspective so that
-// gauges can measure in millimetres. Each change is a revision of the plant's configuration. See ADR 0097.
+// gauges can measure in millimetres. Each change is a revision of the plant's configuration. See ADR 0140.
 package calibration
 
 import (

@@ -52,7 +52,7 @@ func lastNumber(history [][]numberedClass) (last int) {
 }
 
 // checkClassNumbers returns ErrRefused if recipe r would change what a class number means to a PLC. The log of
-// revisions is the only record of the numbers, because a rollback adds a revision and deletes none (ADR 0154).
+// revisions is the only record of the numbers, because a rollback adds a revision and deletes none (ADR 0196).
 func (c *Catalog) checkClassNumbers(r *inspection.Recipe) error {
 	proposed := numberedClasses(r)
 	isThis := func(rev inspection.ConfigRevision) bool { return rev.Digest == r.Digest }

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// This file has the preflight check, which every way of going live passes, and which needs no images. See ADR 0199.
+// This file has the preflight check, which every way of going live passes, and which needs no images. See ADR 0074.
 
 const (
 	cropRemedy = "teach the model again with this recipe, or go back to the recipe that belongs to the model " +

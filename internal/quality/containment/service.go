@@ -1,4 +1,4 @@
-// Package containment finds parts that may have passed inspection by mistake, and puts them on hold. See ADR 0077.
+// Package containment finds parts that may have passed inspection by mistake, and puts them on hold. See ADR 0078.
 //
 // A containment starts as a dry run, which only lists the affected frames. A user can then apply it, and later undo it.
 // Reinspecting the stored images is left to package replay. All state is in the database, so any node can continue

@@ -29,7 +29,7 @@ const (
 )
 
 // Containment puts on hold the parts that a faulty inspection may have passed. It begins as a dry run, which only lists
-// the parts. See ADR 0077.
+// the parts. See ADR 0078.
 type Containment struct {
 	ID     string
 	Number int64 // increases in the order of creation

@@ -127,7 +127,7 @@ func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error
 // any test set that has no up-to-date report, and waits for the result.
 //
 // req.Override forces the release. Some objections can be overridden only by an admin, and give other callers
-// ErrForbidden. req.Accept lifts only the objections that it names, or those to the images that it names (ADR 0177).
+// ErrForbidden. req.Accept lifts only the objections that it names, or those to the images that it names (ADR 0074).
 func (g *Gate) Check(
 	ctx context.Context,
 	d draft.Draft,

@@ -10,7 +10,7 @@ import (
 
 // goodImage records the verdicts on one image of a good part, for computing the false call rate.
 //
-// The rate counts each view of a part only once, using the first image that could be judged (ADR 0118). If none of a
+// The rate counts each view of a part only once, using the first image that could be judged (ADR 0052). If none of a
 // view's images could be judged, the view counts as a false call.
 type goodImage struct {
 	// result is the ID of the image's inspection result. It is empty for an uploaded file.

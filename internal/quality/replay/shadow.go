@@ -18,7 +18,7 @@ import (
 const maxUnstored = 5000
 
 // shadow is a worker that tests an edited recipe on copies of this node's production frames. There is one shadow for
-// each live replay (ADR 0075).
+// each live replay (ADR 0177).
 type shadow struct {
 	Replay
 	stop   context.CancelFunc

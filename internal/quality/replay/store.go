@@ -20,7 +20,7 @@ type SQLStore struct{ *store.Store }
 func (s SQLStore) testImages() testset.SQLStore { return testset.SQLStore{Store: s.Store} }
 
 // Several nodes write to a replay concurrently. Every write is a compare-and-swap, so the leases serve only to avoid
-// duplicate work. The database's global write lock is needed only for audit entries. See ADR 0073.
+// duplicate work. The database's global write lock is needed only for audit entries. See ADR 0177.
 
 // replayDeleteBatch is how many images of an old replay one transaction deletes.
 const replayDeleteBatch = 1000

@@ -20,9 +20,9 @@ const (
 	proofReplays, proofFrames = 1000, 20
 )
 
-// unprovenRecipe is a recipe that has not yet shown that it can find defects (ADR 0093). To show this, it has to detect
+// unprovenRecipe is a recipe that has not yet shown that it can find defects (ADR 0177). To show this, it has to detect
 // a hand-picked defect that was not in its training data. This applies separately to each tool that uses a model (ADR
-// 0117).
+// 0177).
 type unprovenRecipe struct {
 	inspection.RecipeStatus
 	// tools names the recipe's tools that are still unproven. The name "" stands for the model of a recipe without

@@ -2,7 +2,7 @@
 // system analysis (MSA): type 1, Gauge R&R and attribute agreement.
 //
 // Studies use frames taken in setup mode, so the frames do not count as production, and their defects are not recorded
-// against any part. See ADR 0098.
+// against any part. See ADR 0052.
 package study
 
 import (

@@ -11,7 +11,7 @@ import (
 )
 
 // NotPassed returns the IDs of those items of the named set that show a production part which did not pass. Such a
-// part may be bad although nobody has judged it, for example on a line that only ejects (ADR 0183). If the database no
+// part may be bad although nobody has judged it, for example on a line that only ejects (ADR 0136). If the database no
 // longer has an item's result, nothing shows that the part passed, so the item is returned too.
 //
 // Images that the set's recipe has never inspected are not returned, because a new product is taught from such images.

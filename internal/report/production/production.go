@@ -1,6 +1,6 @@
 // Package production serves the data for the shop-floor screens: whether the last part was good, which events may
 // explain a change in yield, and how a lot was inspected. It reads recorded data and has no state of its own. See ADR
-// 0104.
+// 0055.
 package production
 
 import (

@@ -172,7 +172,7 @@ func parseTileCrop(r *http.Request) (cropFunc, error) {
 	}, nil
 }
 
-// Viewer decodes and crops images for display in a browser. All its work runs on one low-priority thread (ADR 0012). It
+// Viewer decodes and crops images for display in a browser. All its work runs on one low-priority thread (ADR 0009). It
 // caches decoded images, because a browser requests many tiles of the same image at once.
 type Viewer struct {
 	limits  imaging.Limits

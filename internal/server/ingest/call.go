@@ -29,7 +29,7 @@ const (
 // fit in inspection.MaxName.
 const maxIdempotencyKey = 128
 
-// call is a unary request to inspect one image, from gRPC or HTTP. See ADR 0165.
+// call is a unary request to inspect one image, from gRPC or HTTP. See ADR 0003.
 type call struct {
 	request *assayv1.InspectImageRequest // The request's own field Image is not used.
 	file    *inspection.Buffer           // file is the image file as it was sent, which may be compressed.

@@ -22,7 +22,7 @@ type callImage struct {
 }
 
 // readImage turns the file that a call has sent into an image. Unless there is an error, the caller must release
-// the image's Data. See ADR 0203.
+// the image's Data. See ADR 0003.
 //
 // A damaged image is no error, because it must be recorded as UNDETERMINED. The error wraps ErrUnsupportedMedia if the
 // file is something else than one image of 8 bits. It wraps ErrFrameTooLarge or ErrOverloaded if the file unpacks to

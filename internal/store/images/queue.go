@@ -44,7 +44,7 @@ func (p Pending) priority() priority {
 	return priorityStopped
 }
 
-// queue holds the images that are not written yet. See docs/adr/0119.
+// queue holds the images that are not written yet. See docs/adr/0132.
 type queue struct {
 	limit      int64 // the capacity in bytes
 	deferLimit int64 // deferLimit is the queue size, in bytes, above which writes are no longer postponed.

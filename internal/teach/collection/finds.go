@@ -8,7 +8,7 @@ import (
 )
 
 // scoreWith sets the image's verdicts from j, which is the recorded judgement with a classifier's held-out answers. In a
-// bad image, only what finds the known defect counts, and each marked object is scored by itself (ADR 0194).
+// bad image, only what finds the known defect counts, and each marked object is scored by itself (ADR 0177).
 func (im *image) scoreWith(scorer thresholds.Scorer, recorded, j inspection.Judgement) {
 	view := im.item.Frame.View
 	isBad := im.item.Kind.Truth() == inspection.TruthDefective

@@ -54,7 +54,7 @@ type HeldOutAnswer struct {
 // IsClose reports whether the two best classes are too close for a clear answer.
 func (a HeldOutAnswer) IsClose() bool { return a.Lead <= models.MinLead }
 
-// Classifier is a taught classifier: a ridge regression on the backbone's features, with tests for "unsure" (ADR 0153).
+// Classifier is a taught classifier: a ridge regression on the backbone's features, with tests for "unsure" (ADR 0196).
 type Classifier struct {
 	Extractor Extractor
 	regression

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inference/vision"
 )
 
-// These constants decide when BackgroundPairs names two classes. ADR 0178 has the measurements.
+// These constants decide when BackgroundPairs names two classes. ADR 0196 has the measurements.
 const (
 	// borderCell is the width of the border, and the side of the cells into which an image is divided, in px.
 	borderCell = Stride / 2

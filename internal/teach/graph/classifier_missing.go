@@ -9,7 +9,7 @@ import (
 )
 
 // The test for a missing part asks the reverse of the other tests: whether the image contains what the class's examples
-// show (ADR 0178). An empty nest has no unfamiliar patch, because every example shows some of the nest, too.
+// show (ADR 0196). An empty nest has no unfamiliar patch, because every example shows some of the nest, too.
 //
 // Each patch of an example has a tolerance, which is its largest distance from any other example of the class, plus
 // patchSlack. A patch that every example shows thus has a small tolerance, and a chance stain has a large one.

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// The backbones' features change little with the hue, so a model also compares the colours of patches (ADR 0149). The
+// The backbones' features change little with the hue, so a model also compares the colours of patches (ADR 0100). The
 // similarity of two patches is the cosine of their features, minus Bank.ColourGain times the squared difference of
 // their colours. This file has that rule twice: in Go for teaching, and as graph nodes for inspection.
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Training hyperparameters. ADR 0067 explains how they were chosen.
+// Training hyperparameters. ADR 0100 explains how they were chosen.
 const (
 	// Rounds is how many times the caller must call Learner.Round to complete training.
 	Rounds = 10

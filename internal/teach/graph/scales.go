@@ -3,7 +3,7 @@ package graph
 import "math"
 
 // A model of the grade Multiscale runs its backbone twice on one input: at the finer scale on the input's own pixels,
-// and at the coarser scale on the means of 2 x 2 pixels (ADR 0184). Each scale has its own Scorer. This file has the
+// and at the coarser scale on the means of 2 x 2 pixels (ADR 0100). Each scale has its own Scorer. This file has the
 // rules that join the scales twice: in Go for teaching, and as graph nodes for inspection.
 const (
 	finerPatch   = dinoStride

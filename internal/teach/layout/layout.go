@@ -1,5 +1,5 @@
 // Package layout reads the folders that people teach from: the exports of labelling tools, masks as in MVTec AD, and
-// folders that are named after a label (ADR 0190). Package annotation parses the tools' files.
+// folders that are named after a label (ADR 0136). Package annotation parses the tools' files.
 //
 // Read returns the images with their boxes, and does not interpret the boxes' classes. Label also decides whether each
 // image shows a good or a bad part. Neither function changes a file or needs a node.

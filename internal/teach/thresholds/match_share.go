@@ -30,7 +30,7 @@ func (c *partCount) add(other partCount, weight float64) {
 	c.flagged += weight * other.flagged
 }
 
-// MatchShare returns the share of good parts that a taught model flags after the change c (ADR 0144). The report must
+// MatchShare returns the share of good parts that a taught model flags after the change c (ADR 0094). The report must
 // come from ScoresWith for the recipe r and the given parts of its collection. The result is zero if the report has no
 // good part.
 //

@@ -36,7 +36,7 @@ func (r *rescorer) scoreRun(
 	return run
 }
 
-// oncePerPart collects the scores for one defect class, using only the first run of each part (ADR 0118). The runs must
+// oncePerPart collects the scores for one defect class, using only the first run of each part (ADR 0052). The runs must
 // be sorted newest first. A later run with a confirmed defect is also added to samples, because a proposed threshold
 // must account for every known defect.
 func oncePerPart(runs []scoredRun, class int) (samples []sample, rated []ratedFrame) {

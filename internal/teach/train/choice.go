@@ -71,7 +71,7 @@ func (r Request) chooses() bool { return r.Grade == "" && r.Side == 0 }
 // expected run time per image. It is a function, so that tests can fake the timings.
 type planner func(grade graph.Grade, side int) (*Model, time.Duration, error)
 
-// choose returns the untrained model that the request gets, with its Choice (ADR 0095). Unless the request states a
+// choose returns the untrained model that the request gets, with its Choice (ADR 0100). Unless the request states a
 // grade or a size, the model has grade "fine" if that needs at most half of the cycle time, and otherwise "standard".
 func (r Request) choose(plan planner) (*Model, error) {
 	c := Choice{Grade: cmp.Or(r.Grade, graph.Standard), ReviewShare: r.ReviewShare}
@@ -97,7 +97,7 @@ func (r Request) choose(plan planner) (*Model, error) {
 }
 
 // multiscaleCost returns Choice.Multiscale for the model m that choose has returned. The grade multiscale is never
-// chosen by default. It is suggested if the stated cycle time and the images' size allow it (ADR 0184).
+// chosen by default. It is suggested if the stated cycle time and the images' size allow it (ADR 0100).
 func (r Request) multiscaleCost(m *Model, plan planner) (cost *MultiscaleCost, err error) {
 	isLarge := len(m.Frames) > 0 && m.Frames[0].Width*m.Frames[0].Height >= minMultiscalePixels
 	// The grade multiscale is several times slower than the grade fine, so a short cycle time needs no measurement.

@@ -92,7 +92,7 @@ type SortModel struct {
 	groups     grouping // the examples that cross-validation has held out together
 }
 
-// TrainClassifier teaches a classifier (ADR 0153). It chooses the pooling and the size by cross-validation, and takes the
+// TrainClassifier teaches a classifier (ADR 0196). It chooses the pooling and the size by cross-validation, and takes the
 // smallest size that is equally accurate. An error about the request or its examples wraps inspection.ErrInvalid.
 func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *SortModel, err error) {
 	dino, err := req.validate(cfg.Cache)

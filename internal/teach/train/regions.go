@@ -24,7 +24,7 @@ const (
 )
 
 // RegionCap returns an upper limit for the threshold of a model that inspects several regions or sides of each part
-// (ADR 0126). good[i] is the cross-validated raw score of a good image of parts[i], and `good` must not be empty. The
+// (ADR 0094). good[i] is the cross-validated raw score of a good image of parts[i], and `good` must not be empty. The
 // argument `share` is the fraction of those images that may be flagged.
 //
 // With many regions, `share` is tiny: flagging 10 % of parts with 20 regions each allows 0.5 % of images. The measured

@@ -19,7 +19,7 @@ import (
 // reply. Afterwards the database must contain every frame exactly once, agree with every answer, and have no PASS
 // without inference.
 //
-// A node suspects a frame of causing crashes if that frame was in flight during two of them (ADR 0004). The kills are
+// A node suspects a frame of causing crashes if that frame was in flight during two of them (ADR 0003). The kills are
 // spaced apart to avoid this.
 func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 	t.Parallel()

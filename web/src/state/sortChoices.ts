@@ -11,7 +11,7 @@ export type Keyed<T> = T & { passes: boolean; key?: string }
 
 /**
  * Gives each class its key in review: a letter if it passes in a region that demands `demand`,
- * and a digit if it fails there. See ADR 0179. Mirrors inspection.ClassifierRules.MayPass.
+ * and a digit if it fails there. See ADR 0143. Mirrors inspection.ClassifierRules.MayPass.
  */
 export function withKeys<T extends { name: string; pass?: boolean }>(classes: T[], demand = '') {
   const letters = [...passingClassKeys]

@@ -1,6 +1,6 @@
 // Package bridge connects a hermes.Lane to two neighbouring machines and to an Assay node. The bridge is a client of
 // the node's API and runs in a separate process. If the node dies, the bridge can therefore still tell the downstream
-// machine not to take a board. See ADR 0047.
+// machine not to take a board. See ADR 0130.
 package bridge
 
 import (

@@ -1,5 +1,5 @@
 // Package dotgrid draws a grid of dots, and calibrates a camera from one image of such a grid or of a chessboard. See
-// ADR 0097 and ADR 0115.
+// ADR 0140.
 package dotgrid
 
 import (

@@ -1,4 +1,4 @@
-// Package registry keeps a node's model files in sync with the rest of the plant (ADR 0013).
+// Package registry keeps a node's model files in sync with the rest of the plant (ADR 0062).
 //
 // The database records, as revisions, which model versions exist and which are active (revision.go). It does not
 // contain the files. Each node keeps its own copy of every version, and fetches missing files by digest from another

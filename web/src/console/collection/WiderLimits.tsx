@@ -32,7 +32,7 @@ function Price({ offer }: { offer: WidenLimitsResponse }) {
   )
 }
 
-/** Offers the limits that would admit the good images which the tested version refuses (ADR 0144). */
+/** Offers the limits that would admit the good images which the tested version refuses (ADR 0094). */
 export function WiderLimits({ onWidened }: { onWidened(draft: string): void }) {
   const text = useTexts(texts).limits
   const { name, draft, entries, user } = useShownSet()

@@ -10,7 +10,7 @@ export function collectionQuality(counts: SourceCounts[]) {
 }
 
 /**
- * The counts of the latest replay that has measured a released revision on independent bad parts (ADR 0093).
+ * The counts of the latest replay that has measured a released revision on independent bad parts (ADR 0177).
  * A replay of what is active now comes before a later one of anything else. The replays have the latest first.
  */
 export function lastMeasured(replays: Replay[], active: Recipe) {

@@ -1,4 +1,4 @@
-// Releases a draft once the engineer has accepted each objection, and each newly missed image (ADR 0177).
+// Releases a draft once the engineer has accepted each objection, and each newly missed image (ADR 0074).
 import type { ReactNode } from 'react'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Objection } from '../../wire.gen.ts'

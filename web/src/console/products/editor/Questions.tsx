@@ -1,4 +1,4 @@
-// What a proposal cannot tell from the template, and what it leaves unchecked. See ADR 0139.
+// What a proposal cannot tell from the template, and what it leaves unchecked. See ADR 0175.
 import { useEffect, useRef } from 'react'
 import { useApp } from '../../../app/context.ts'
 import type { ProposalOption, ProposalQuestion } from '../../../wire.gen.ts'

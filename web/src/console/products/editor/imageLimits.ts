@@ -1,4 +1,4 @@
-// Copies the image limits that the node has derived into the recipe that is being edited. See ADR 0176.
+// Copies the image limits that the node has derived into the recipe that is being edited. See ADR 0175.
 import { askFirstRecipe } from './firstRecipe.ts'
 import { findersOf } from './objects/rules.ts'
 import { isProposed, setProposed } from './proposal.ts'

@@ -1,4 +1,4 @@
-// Settings that a tool takes from the template. See ADR 0122.
+// Settings that a tool takes from the template. See ADR 0175.
 import type { ProposalQuestion } from '../../../wire.gen.ts'
 import { tryImage, type Wanted } from '../try/api.ts'
 import { isMapping, parseRecipe, type Outline, type Recipe } from './recipe.ts'

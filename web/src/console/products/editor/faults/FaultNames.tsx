@@ -1,4 +1,4 @@
-// The forms in which a check's faults get the plant's names. See ADR 0152.
+// The forms in which a check's faults get the plant's names. See ADR 0071.
 import { useApp } from '../../../../app/context.ts'
 import { languageTag, type Language } from '../../../../i18n/index.ts'
 import { faultOf, type Fault } from '../../../../state/faults.ts'

@@ -1,4 +1,4 @@
-// The button that fits all proposed settings and limits to the labelled images. See ADRs 0151 and 0175.
+// The button that fits all proposed settings and limits to the labelled images. See ADR 0175.
 import { useState } from 'react'
 import { useApp } from '../../../../app/context.ts'
 import { valueName } from '../../../../i18n/index.ts'

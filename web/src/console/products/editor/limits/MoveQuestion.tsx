@@ -1,4 +1,4 @@
-// Asks whether a check may measure another edge, because the labels cannot say which edge it is meant for (ADR 0201).
+// Asks whether a check may measure another edge, because the labels cannot say which edge it is meant for (ADR 0175).
 import type { Edge, EdgeMove } from '../../../../wire.gen.ts'
 import { areaAround } from '../../../collection/images.ts'
 import { useTexts } from '../../../ui/useTexts.ts'

@@ -1,4 +1,4 @@
-// The ranges in which the measures of a good object lie (ADR 0193).
+// The ranges in which the measures of a good object lie (ADR 0180).
 import { Fragment } from 'react'
 import { NodeText } from '../../../../problems/NodeText.tsx'
 import { Fold } from '../../../../ui/Fold.tsx'

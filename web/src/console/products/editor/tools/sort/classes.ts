@@ -1,4 +1,4 @@
-// The classes of a classifier, and the regions that get them. Pure functions. See ADR 0154.
+// The classes of a classifier, and the regions that get them. Pure functions. See ADR 0196.
 import type { Box, ClassLabel } from '../../../../../wire.gen.ts'
 import { cellsOf } from '../../grid.ts'
 import { finderOf, type FoundObject } from '../../objects/rules.ts'
