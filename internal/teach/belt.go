@@ -3,7 +3,9 @@ package teach
 import (
 	"context"
 	"fmt"
+	"math"
 
+	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/worker"
@@ -23,6 +25,28 @@ type MarkedImage struct {
 	Parts inspection.PartLabels
 }
 
+// beltDetectorSide returns the input size of a belt's detector, or 0 for the usual one. Such a detector runs several
+// times for each part, so a large input is shrunk until a part is three patches wide instead of four.
+func beltDetectorSide(marked []MarkedImage) int {
+	const cheapSide, shrinking = 384, 0.75
+	var shares []float64
+	for _, m := range marked {
+		for _, part := range m.Parts.Boxes {
+			shares = append(shares, part.Box.W()*part.Box.H()/float64(m.Image.Width*m.Image.Height))
+		}
+	}
+	if len(shares) == 0 {
+		return 0
+	}
+	share := vision.Median(shares)
+	usual := graph.DetectorSize(1, share).Width
+	// The usual size has an upper limit, at which the parts are already narrower than four patches.
+	if side := max(int(math.Round(shrinking*4*graph.Stride/math.Sqrt(share))), cheapSide); side < usual {
+		return side
+	}
+	return 0
+}
+
 // TeachBeltDetector teaches the detector of a product's belt, and stores it as a new version. The images do not join the
 // product's collection, because the product's checks see only windows. The errors are those of Teach.
 func (s *Service) TeachBeltDetector(
@@ -35,6 +59,7 @@ func (s *Service) TeachBeltDetector(
 	}
 	req := Request{Name: BeltModel(product), By: by}
 	req.Grade = graph.Standard
+	req.Side = beltDetectorSide(marked)
 	r := &inspection.Recipe{Name: product, Model: inspection.ModelSelector{Name: req.Name}}
 	if err := s.checkTeachable(
 		r,
