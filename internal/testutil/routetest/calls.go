@@ -93,7 +93,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/part-box",
 	"/assay.v1.BeltTeachingService/UploadBeltVideo", "POST /v1/belt-videos",
 	"/assay.v1.BeltTeachingService/RecordBeltVideo", "/assay.v1.BeltTeachingService/GetBeltWindows",
-	"/assay.v1.BeltTeachingService/ProposeBelt", "/assay.v1.BeltTeachingService/AcceptBelt",
+	"/assay.v1.BeltTeachingService/AcceptBelt",
 	"/assay.v1.CollectionService/ProposeRecipe", "POST /v1/collections/{recipe}/first-recipe",
 	"POST /v1/recipes/fit",
 	"POST /v1/recipes/limits",
@@ -203,6 +203,8 @@ func largestCalls() []routeCall {
 		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
 		{route: "/assay.v1.StationService/ListHolders"},
+		// anyRequest does not fit, because a belt's line is a number.
+		{route: "/assay.v1.BeltTeachingService/ProposeBelt", body: `{"id": "none"}`, refusal: "not have the video"},
 		{route: "/assay.v1.HandshakeService/WatchHandshake", body: `{"line": "L1", "station": "armed"}`},
 	}
 	audit := []routeCall{ // The audit calls run last, when the audit log is longest.
