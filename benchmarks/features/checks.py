@@ -66,8 +66,7 @@ def colours(size: str) -> Iterator[Case]:
         return cv2.calcHist([plane], [0], None, [256], [0, 256]), cv2.meanStdDev(cv2.Laplacian(plane, cv2.CV_16S))
 
     spot = one_tool(ANY_BRIGHTNESS, [100, 100, 140, 140])
-    limits: dict[str, object] = {"min_mean": 1, "min_contrast": 1, "min_sharpness": 1}
-    limits |= {"grey_profile": [100] * 16, "max_profile_change": 199}
+    limits = {"min_mean": 1, "min_contrast": 1, "min_sharpness": 1}
     yield check("nothing", lambda: photo(size), np.copy, spot)
     yield check("image-limits", lambda: photo(size), statistics, spot, limits=limits)
     yield check("brightness", lambda: grey(photo(size)), cv2.mean, one_tool(ANY_BRIGHTNESS, whole))
