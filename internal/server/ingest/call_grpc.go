@@ -99,7 +99,7 @@ func readInTime(read func() error, free func()) error {
 		return err
 	case <-timeout.C:
 		go func() {
-			_ = <-done // The caller already has its answer.
+			<-done //nolint:errcheck // The caller already has its answer.
 			free()
 		}()
 		return errIncomplete

@@ -37,7 +37,7 @@ type uploadStream = grpc.ClientStreamingServer[assayv1.UploadBeltVideoRequest, a
 
 func (h handlers) UploadBeltVideo(stream uploadStream) error {
 	resp, err := h.add(stream.Context(), func(_ context.Context, v *video) error {
-		return v.receive(&chunkReader{stream: stream})
+		return v.receive(&chunkReader{stream: stream}) //nolint:contextcheck // The video outlives its upload.
 	})
 	if err != nil {
 		return h.Errors.Status(stream.Context(), "UploadBeltVideo", err)
@@ -82,7 +82,7 @@ func (h handlers) handleUpload(_ http.ResponseWriter, r *http.Request) (*assayv1
 		return nil, fmt.Errorf("%w: send a multipart form whose only field has the video file", inspection.ErrInvalid)
 	}
 	return h.add(r.Context(), func(_ context.Context, v *video) error {
-		err := v.receive(file)
+		err := v.receive(file) //nolint:contextcheck // The video outlives its upload.
 		if errors.Is(err, io.ErrUnexpectedEOF) {
 			return fmt.Errorf("%w: the form ends within the video: send it again", inspection.ErrInvalid)
 		}

@@ -53,8 +53,6 @@ func (v *video) close() {
 }
 
 // receive stores a video file in a temporary folder, where assay-video can open it.
-//
-//nolint:contextcheck // The decoder lives until its source is closed, and not only for the upload.
 func (v *video) receive(file io.Reader) error {
 	dir, err := scratch.NewDir(os.TempDir(), "assay-belt-", 0)
 	if err != nil {
