@@ -310,7 +310,9 @@ test('one folder gives a new product its name, its template and 40 labelled imag
   expect((await shareOfWindow(page)).canvas).toBeGreaterThanOrEqual(0.5)
   await audit(review, 'filmstrip-forty')
 
-  await saveAndRelease(page)
+  // The node already has the labels, so the gate sees that this check misses most of the bad lids.
+  await review.button('Create product').click()
+  await expect(page.getByText(/It would pass \d+ images with the label Bad/)).toBeVisible()
   const uses = async () => {
     const { items = [] } = await node.get<GetTestSetResponse>('v1/testsets/pump-lids')
     return items.map(({ use }) => use)
