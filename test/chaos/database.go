@@ -27,9 +27,10 @@ func (p *plant) require(ok bool, format string, args ...any) {
 
 // count runs an SQL query on the primary database, and returns the single integer that the query selects.
 func (p *plant) count(query string) int {
-	out, err := p.Database.Command(p.ctx, "psql", "-XAtc", query, "postgres").CombinedOutput()
-	p.require(err == nil, "%s: %v: %s", query, err, out)
-	n, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	// psql would run as the database's user, whose packets a cut between the primary and its replica drops.
+	out, err := p.Database.Value(p.ctx, "postgres", query)
+	p.require(err == nil, "%s: %v", query, err)
+	n, err := strconv.Atoi(out)
 	p.must(err)
 	return n
 }
