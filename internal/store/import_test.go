@@ -127,7 +127,6 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",
 		"UPDATE bucket_cursor SET revision = 1",
-		"INSERT INTO sessions VALUES ('digest', 'Li', 1, '', 2)",
 		"INSERT INTO unobserved_periods VALUES ('L1', 'S1', 'top', 's', 1, 2, 3, NULL, 'frozen', '', 'board', '', 1)",
 		"INSERT INTO consumer_leases VALUES ('mes', 'a', 'b', 1, 2)",
 	))
@@ -176,9 +175,9 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 	defer target.Close()
 	withDB(t, dir, func(source *sql.DB) {
 		// Skip the bookkeeping tables. These include database_file, which identifies the database itself and so must
-		// not be copied.
+		// not be copied, and the sessions, which end with the move.
 		const tables = `SELECT name FROM sqlite_schema
-			WHERE type = 'table' AND name NOT IN ('sqlite_sequence', 'schema_versions', 'database_file')`
+			WHERE type = 'table' AND name NOT IN ('sqlite_sequence', 'schema_versions', 'database_file', 'sessions')`
 		for _, table := range dump(t, source, tables) {
 			columns := dump(t, source, "SELECT name FROM pragma_table_info('"+table+"')")
 			from := table

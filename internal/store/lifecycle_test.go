@@ -166,12 +166,12 @@ func TestIntegrationOnlyItsOwnStationsWaitForAStoppedNode(t *testing.T) {
 				UPDATE journals SET `+c.rowOfB+` WHERE node = 'b';
 				UPDATE journals SET position = 0 WHERE node = 'a';
 				UPDATE server SET incarnation = ''; END $$`)
-			a.warns("until node b has shipped")
+			a.warns("until node b has sent")
 			// Backdate the data loss, so that the test need not wait for the grace periods.
 			execShared(t, db, "UPDATE server SET since = 1, data_loss = 2")
-			a.answers("B", "SN", "until node b has shipped")
+			a.answers("B", "SN", "until node b has sent")
 			if !c.othersGo {
-				a.answers("A", "SN", "no part passes until node b has shipped")
+				a.answers("A", "SN", "no part passes until node b has sent")
 				return
 			}
 			a.eventually("the other station goes on", func() error {

@@ -257,7 +257,7 @@ func TestIntegrationAMissedCommandSurvivesARestoreWhicheverNodeShipsFirst(t *tes
 
 	b.kill()
 	restore()
-	a.answers("A", "LATER", "until node b has shipped")
+	a.answers("A", "LATER", "until node b has sent")
 	a.eventually("node a has shipped first", func() error {
 		_, err := a.store.Get(ctx, missed.Key.ID())
 		return err

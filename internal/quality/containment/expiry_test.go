@@ -2,6 +2,7 @@ package containment
 
 import (
 	"testing"
+	"time"
 
 	_ "github.com/assay-vision/assay/inference/tools/code"
 	"github.com/assay-vision/assay/inspection"
@@ -84,7 +85,11 @@ func anExpiryIsHeldUntilAnOrderReturnsToIt(t *testing.T, p *plant) {
 		p.measure("CUT-OFF", defects(), nil, date(pass)) // Its node has not heard of the correction.
 		want = append(want, "CUT-OFF")
 	}
+	// Each node estimates the database's clock, so on a busy machine one may lag behind the other.
+	catchUp := func(behind, ahead func() time.Time) { time.Sleep(ahead().Sub(behind()) + time.Millisecond) }
+	catchUp(p.peer.store.WallClock, p.store.WallClock)
 	p.must(p.peer.AdmitExpiry(t.Context(), wrongOrder))
+	catchUp(p.store.WallClock, p.peer.store.WallClock)
 	p.measure("AFTER", defects(), nil, date(pass))
 	p.settle(id)
 	p.wantListed(id, Unjudged, want...)
