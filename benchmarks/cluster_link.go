@@ -62,9 +62,6 @@ func slowLink(ctx context.Context, s *suite) error {
 		row := rowOf(idSlowLink, what+"rate with 97 % in time / rate of the link", c.rate, "", rate/wholeFrameRate)
 		row.note("%.0f frames/s", rate)
 		s.add(row)
-		if rate == 0 { // An earlier commit may not know the recipe's keys.
-			continue
-		}
 		row = rowOf(
 			idSlowLink,
 			what+"bytes on the link / bytes of a frame",

@@ -79,15 +79,3 @@ func (w *peerWorkload) readPhotos(folder string, count int) (frames []inspection
 	}
 	return frames, nil
 }
-
-// forBefore returns the workload for the earlier build. That is w itself, unless each build teaches its own model.
-func (w *peerWorkload) forBefore(ctx context.Context) (*peerWorkload, error) {
-	if !w.taughtByEach {
-		return w, nil
-	}
-	c := w.config
-	c.Program = c.Before
-	c.CLI = filepath.Join(filepath.Dir(c.Before), "assay")
-	c.Dir = filepath.Join(w.dir, beforeColumn)
-	return newPeerWorkload(ctx, c, w.peerCase)
-}

@@ -205,26 +205,17 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.Before == "" || err != nil {
 		return err
 	}
-	work, err := r.work.forBefore(ctx)
-	if err == nil {
-		_, err = r.startNodeOn(ctx, work, beforeColumn, nodeConfig{program: r.Before, models: r.work.floatModels})
-	}
+	_, err = r.startNode(ctx, beforeColumn, nodeConfig{program: r.Before, models: r.work.floatModels})
 	return err
 }
 
 // startNode starts a node, adds it to the comparison under the given name, and warms it up.
 func (r *comparison) startNode(ctx context.Context, name string, config nodeConfig) (*nodeTarget, error) {
-	return r.startNodeOn(ctx, r.work, name, config)
-}
-
-// startNodeOn is like startNode, but takes the model, the recipe and the expected answers from work.
-func (r *comparison) startNodeOn(
-	ctx context.Context, work *peerWorkload, name string, config nodeConfig,
-) (*nodeTarget, error) {
-	config.dir = filepath.Join(r.work.dir, fmt.Sprint("node", len(r.all)))
+	work := r.work
+	config.dir = filepath.Join(work.dir, fmt.Sprint("node", len(r.all)))
 	config.recipes = cmp.Or(config.recipes, work.recipes())
 	config.models = cmp.Or(config.models, work.models())
-	config.benchmarkID = func() string { return r.work.name }
+	config.benchmarkID = func() string { return work.name }
 	if work.overheadBar > 0 {
 		config.overrides = append(config.overrides, "listen.pprof=true")
 	}

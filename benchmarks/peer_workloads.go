@@ -36,9 +36,6 @@ type peerCase struct {
 	small   bool // small selects frames of 640 x 640 pixels instead of 5 megapixels.
 	// sharedMemory sends frames to the Assay node through shared memory. Frames for mosec always use TCP.
 	sharedMemory bool
-	// taughtByEach makes the earlier build teach its own model, because that build may not read our manifest.
-	// The comparison thus includes changes to the graph.
-	taughtByEach bool
 	badParts     int // badParts is the number of defective parts from which prepareFine teaches.
 	// locates is true if the recipe cuts out the part. mosec cannot do that, so it does not take part.
 	locates bool
@@ -51,45 +48,40 @@ type peerCase struct {
 func peerCases() []peerCase {
 	return []peerCase{
 		{
-			name:         "taught-raw",
-			title:        "taught model, raw 5 MP Mono8 over TCP, all kept",
-			goal:         1.6,
-			keepingBar:   0.9,
-			prepare:      (*peerWorkload).prepareTaught,
-			taughtByEach: true,
-			format:       inspection.FormatRaw,
+			name:       "taught-raw",
+			title:      "taught model, raw 5 MP Mono8 over TCP, all kept",
+			goal:       1.6,
+			keepingBar: 0.9,
+			prepare:    (*peerWorkload).prepareTaught,
+			format:     inspection.FormatRaw,
 		},
 		{
-			name:         "taught-jpeg",
-			title:        "taught model, 5 MP JPEG",
-			goal:         1.2,
-			prepare:      (*peerWorkload).prepareTaught,
-			taughtByEach: true,
-			format:       inspection.FormatJPEG,
+			name:    "taught-jpeg",
+			title:   "taught model, 5 MP JPEG",
+			goal:    1.2,
+			prepare: (*peerWorkload).prepareTaught,
+			format:  inspection.FormatJPEG,
 		},
 		{
-			name:         "fine-jpeg",
-			title:        "taught model of grade fine, small real JPEG",
-			prepare:      (*peerWorkload).prepareFine,
-			format:       inspection.FormatJPEG,
-			taughtByEach: true,
+			name:    "fine-jpeg",
+			title:   "taught model of grade fine, small real JPEG",
+			prepare: (*peerWorkload).prepareFine,
+			format:  inspection.FormatJPEG,
 		},
 		{
-			name:         "fine-classifier",
-			title:        "taught model of grade fine with a classifier, small real JPEG",
-			prepare:      (*peerWorkload).prepareFine,
-			format:       inspection.FormatJPEG,
-			taughtByEach: true,
-			badParts:     10,
+			name:     "fine-classifier",
+			title:    "taught model of grade fine with a classifier, small real JPEG",
+			prepare:  (*peerWorkload).prepareFine,
+			format:   inspection.FormatJPEG,
+			badParts: 10,
 		},
 		{
-			name:         "loose-raw",
-			title:        "default recipe for a loose screw, raw 5 MP Mono8 over TCP",
-			prepare:      (*peerWorkload).prepareLoose,
-			format:       inspection.FormatRaw,
-			taughtByEach: true,
-			locates:      true,
-			overheadBar:  1 + tolerance,
+			name:        "loose-raw",
+			title:       "default recipe for a loose screw, raw 5 MP Mono8 over TCP",
+			prepare:     (*peerWorkload).prepareLoose,
+			format:      inspection.FormatRaw,
+			locates:     true,
+			overheadBar: 1 + tolerance,
 		},
 		{
 			name:    "yolox-jpeg",

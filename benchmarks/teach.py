@@ -235,7 +235,7 @@ def again(bench):
 
 
 def teach_again(node, images):
-    node.assay("testsets", "add", PRODUCT, images, "--use=teaching")
+    node.assay("collection", "add", PRODUCT, images, "--use=teaching")
     taught = node.call(f"collections/{PRODUCT}/teach", b'{"by": "bench"}')["images"]
     if len(taught) <= node.bench.many:
         raise RuntimeError(f"only {len(taught)} images were taught")

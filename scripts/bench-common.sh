@@ -7,8 +7,8 @@
 # shellcheck disable=SC2034 # the scripts that source this file read its variables
 . scripts/env.sh
 
-# Release 0.5.0. Move this forward after a gain, so that the guards keep the gain.
-baseline=f8e4c8221
+# Release 0.6.0. Move this forward after a gain, so that the guards keep the gain.
+baseline=844806224
 mosec=0.9.8
 
 # build_node FILE [TAG] builds the assayd of the current directory.

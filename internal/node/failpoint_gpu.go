@@ -25,8 +25,6 @@ const simulatedDevice = "simulated:0"
 // withSimulatedGPU replaces the node's devices with a simulated GPU that runs one batch at a time. With
 // ASSAY_FAILPOINT=gpu:50ms+5ms, a batch takes 50 ms plus 5 ms per sample. The results are really computed on the CPU.
 // A third duration, as in gpu:40ms+5ms+10ms, is the time to copy one sample into a batch.
-//
-// scripts/bench-common.sh copies this file into earlier commits that lack the third duration.
 func withSimulatedGPU(r inference.Runtime, config *inference.DeviceConfig) inference.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
