@@ -41,28 +41,6 @@ func TestRmAndRemoveAreTheSame(t *testing.T) {
 	}
 }
 
-func TestTestsetsIsAHiddenAliasOfCollection(t *testing.T) {
-	root := newRoot(completion.DefaultTimeout)
-	for old, present := range map[string]string{
-		"testsets":        "collection list",
-		"testsets cups":   "collection list cups",
-		"testsets add":    "collection add",
-		"testsets show":   "collection show",
-		"testsets remove": "collection remove",
-		"testsets rm":     "collection remove",
-		"testsets delete": "collection delete",
-	} {
-		got, _, err := root.Find(strings.Fields(old))
-		want, _, _ := root.Find(strings.Fields(present))
-		if err != nil || got.Long != want.Long || got.LocalFlags().FlagUsages() != want.LocalFlags().FlagUsages() {
-			t.Errorf("%s: got %q, %v; want the help and the flags of %q", old, got.Short, err, present)
-		}
-	}
-	if help := root.UsageString(); strings.Contains(help, "testsets") {
-		t.Errorf("assay --help lists the alias:\n%s", help)
-	}
-}
-
 func TestACommandOfAssaydNamesIt(t *testing.T) {
 	for _, command := range usage.Programs()["assayd"] {
 		root := newRoot(completion.DefaultTimeout)

@@ -122,7 +122,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		bench.Command(a),
 		deliveries.ReceiveCommand(a),
 	)
-	root.AddCommand(versionCommand(), collectioncmd.TestSetsAlias(a))
+	root.AddCommand(versionCommand())
 }
 
 func versionCommand() *cobra.Command {

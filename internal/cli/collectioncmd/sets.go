@@ -20,16 +20,6 @@ func setCommands(a *cli.App) []*cobra.Command {
 	return []*cobra.Command{addCommand(a), showCommand(a), removeCommand(a), deleteCommand(a)}
 }
 
-// TestSetsAlias returns the hidden command "assay testsets", which older scripts call. It is not one of Cobra's aliases,
-// because "assay testsets RECIPE" lists that recipe's sets, whereas "assay collection RECIPE" tests its images.
-func TestSetsAlias(a *cli.App) *cobra.Command {
-	cmd := listCommand(a)
-	cmd.Use = "testsets [RECIPE]"
-	cmd.Hidden = true
-	cmd.AddCommand(setCommands(a)...)
-	return cmd
-}
-
 func listCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list [RECIPE]",

@@ -95,10 +95,7 @@ func TestChangesPassTheGate(t *testing.T) {
 	testutil.WantText(t, run("admin", 0, "audit", "--action", "draft.release", "--json"), "report r-")
 	testutil.WantText(t, run("bob", 0, "audit", "--action", "draft.refuse"), "ann", "bob")
 	testutil.WantText(t, run("bob", 0, "audit", "verify"), "The audit log is intact")
-	sets := run("ann", 0, "collection", "list")
-	testutil.WantText(t, sets, "boards")
-	testutil.WantText(t, run("ann", 0, "testsets"), sets)
-	testutil.WantText(t, run("ann", 0, "testsets", "boards"), sets)
+	testutil.WantText(t, run("ann", 0, "collection", "list"), "boards")
 
 	n.WriteRecipe("boards.yaml", "# based on revision 5\n"+text+"# without the rule\n")
 	testutil.WaitFor(t, "status names the file's draft", func() bool {
