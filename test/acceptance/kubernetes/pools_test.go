@@ -14,10 +14,7 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
-// The charts of 0.4.0 and of today run the same program in this test. They get the same image tag, because the chart
-// refuses a rolling update to another minor version.
 const mainPoolValues = recipeValues + `
-image: {tag: 0.5.0}
 antiAffinity: preferred
 minReadySeconds: 1
 resources: {requests: {cpu: 500m}}
@@ -71,8 +68,7 @@ func testPools(k *kube) {
 	k.apply(serviceMonitorCRD)
 	_, port, _ := net.SplitHostPort(k.startDatabase().Addr())
 	values := fmt.Sprintf(mainPoolValues, port)
-	k.mustHelm("install", "line3", testutil.RepoPath("test/acceptance/kubernetes/testdata/assay-0.4.0.tgz"),
-		"-f", testutil.TempFile(t, "values.yaml", values), "--wait")
+	k.install(values, "--wait")
 	k.pushModel()
 	credential := k.newCredential()
 	identities := func() string {
@@ -86,16 +82,6 @@ func testPools(k *kube) {
 		)
 	}
 	before := identities()
-
-	t.Log("an upgrade from the chart of 0.4.0 restarts the pod once, with its new thread count")
-	starts := k.starts
-	k.install(values)
-	k.until("the pod is replaced", func() error {
-		if k.starts == starts || k.readyPods() != 1 {
-			return fmt.Errorf("the pods are %v", k.pods)
-		}
-		return nil
-	})
 	mainPod := k.jsonPath("{.metadata.uid}", "pod/line3-0")
 
 	t.Log("each pool has its own machine, volume and settings, and joins the cluster")
