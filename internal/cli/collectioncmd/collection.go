@@ -54,7 +54,7 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&draftID, "draft", "", "test this draft instead of the active version")
 	cmd.Flags().BoolVar(&all, "all", false, "also list the images that are judged correctly")
-	cmd.AddCommand(setCommands(a)...)
+	cmd.AddCommand(addCommand(a), showCommand(a), removeCommand(a), deleteCommand(a))
 	cmd.AddCommand(listCommand(a), collectCommand(a), labelCommand(a), widenCommand(a), thresholdCommand(a))
 	return cmd
 }

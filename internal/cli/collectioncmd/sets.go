@@ -15,11 +15,6 @@ import (
 
 type testSetClient = assayv1.TestSetServiceClient
 
-// setCommands returns the commands that also work on a named set, such as cups:golden.
-func setCommands(a *cli.App) []*cobra.Command {
-	return []*cobra.Command{addCommand(a), showCommand(a), removeCommand(a), deleteCommand(a)}
-}
-
 func listCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list [RECIPE]",
