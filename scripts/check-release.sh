@@ -30,7 +30,7 @@ fi
 while read -r released; do
   [ -d "test/releases/$released" ] ||
     refuse "test/releases/$released is missing. Restore it. For a new version, run 'make fixture' and commit the folder."
-done < <(sed -En 's/^## ([0-9][^ ]*) - .*/\1/p' CHANGELOG.md | head -n 2) # this version and the previous one
+done < <(sed -En 's/^## ([0-9][^ ]*) - .*/\1/p' CHANGELOG.md | sed '/^0\.5\.0$/q') # every version since 0.5.0
 [ $status -ne 0 ] || scripts/releases.sh recorded || status=1
 [ $status -ne 0 ] || scripts/releases.sh check || status=1
 [ $status -ne 0 ] || echo "release: $version is consistent. $schemas"

@@ -24,10 +24,10 @@ var embedded embed.FS
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
 	sharedSchemaVersion = 7
-	// previousRelease is the oldest version of Assay whose data this program opens, and previousSchemaVersion is the
+	// oldestRelease is the oldest version of Assay whose data this program opens, and oldestSchemaVersion is the
 	// version of its schema.
-	previousRelease       = "0.5.0"
-	previousSchemaVersion = 5
+	oldestRelease       = "0.5.0"
+	oldestSchemaVersion = 5
 	// leaseGrace is how long a node still counts as running after its lease has expired. A busy node renews late.
 	leaseGrace = 5 * time.Second
 	// migrationRetry is the pause before a migration that had to wait is tried again.
@@ -60,10 +60,10 @@ func checkCompatible(oldest, own int64) error {
 	return nil
 }
 
-// checkUpgradable returns ErrRefused if a version before previousRelease has used the database, whose schema has the
+// checkUpgradable returns ErrRefused if a version before oldestRelease has used the database, whose schema has the
 // version `have`. A database without any configuration is accepted, because only its creation was interrupted.
 func checkUpgradable(ctx context.Context, db *sql.DB, have int64) error {
-	if have == 0 || have >= previousSchemaVersion {
+	if have == 0 || have >= oldestSchemaVersion {
 		return nil
 	}
 	var revisions int64
@@ -74,7 +74,7 @@ func checkUpgradable(ctx context.Context, db *sql.DB, have int64) error {
 		return nil
 	}
 	return fmt.Errorf("%w: a version before %[2]s wrote the database, and this program cannot upgrade it: "+
-		"start Assay %[2]s on it once, and then this version", inspection.ErrRefused, previousRelease)
+		"start Assay %[2]s on it once, and then this version", inspection.ErrRefused, oldestRelease)
 }
 
 // checkNodesStopped returns errOldNodes, with the nodes' names, if any node holds a lease in the shared database. A
@@ -102,7 +102,7 @@ func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provide
 }
 
 // migrateSQLite upgrades the schema to the latest version in files. It returns an error, and changes nothing, if the
-// database has a newer schema or one from before previousRelease.
+// database has a newer schema or one from before oldestRelease.
 func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logger) error {
 	p, err := newMigrator(goose.DialectSQLite3, db, files)
 	if err != nil {

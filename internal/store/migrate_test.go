@@ -208,13 +208,13 @@ func TestOpenRefusesAVersionBeforeThePreviousOne(t *testing.T) {
 	noError(t, err)
 	noError(t, s.Close())
 	withWriter(t, dir, func(db *sql.DB) {
-		_, err := db.Exec("DELETE FROM schema_versions WHERE version_id >= $1", previousSchemaVersion)
+		_, err := db.Exec("DELETE FROM schema_versions WHERE version_id >= $1", oldestSchemaVersion)
 		noError(t, err)
 	})
 	before := database(t, dir)
 
 	_, err = openDirectory(t, dir)
-	if got := fmt.Sprint(err); !strings.Contains(got, "start Assay "+previousRelease) {
+	if got := fmt.Sprint(err); !strings.Contains(got, "start Assay "+oldestRelease) {
 		t.Errorf("got %q, want it to name the version that can upgrade the database", got)
 	}
 	if !bytes.Equal(before, database(t, dir)) {
