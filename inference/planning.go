@@ -409,8 +409,8 @@ func (e *Engine) planKey(model string, l *loadedModel, d *device) plan.Key {
 		key.Model += " " + models.DefaultVariant
 	}
 	if len(l.unproven) > 0 {
-		// A plan from Assay 0.4.0, or from a version with a better golden set, may choose an unproven variant. In turn,
-		// such a version must not inherit this plan, which leaves its variants out.
+		// The plan of a version with a better golden set may choose a variant that is unproven here. In turn, such a
+		// version must not inherit this plan, which leaves its variants out.
 		key.Model += " unproven"
 	}
 	// Installing or updating OpenVINO changes only the keys of the models that it can run.

@@ -18,7 +18,7 @@ import (
 )
 
 // cacheFormat is the version of the cache files. Increase it when their content or the method of measurement changes.
-const cacheFormat = 1
+const cacheFormat = 2
 
 // contendedPlanTTL is how long cached profiling results stay valid if other programs were using the CPU during
 // profiling.

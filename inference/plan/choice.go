@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
 )
 
@@ -79,6 +78,6 @@ func isFaster(a, b Point) bool { return a.Rate() >= (1+minGain)*b.Rate() }
 // isClearlyFaster reports whether a is faster than b by more than the noise of the measurement. Other programs can only
 // slow a run down, so the median of a must beat even the fastest run of b.
 func isClearlyFaster(a, b Point) bool {
-	b.Median = cmp.Or(b.Fastest, b.Median)
+	b.Median = b.Fastest
 	return a.Rate() >= (1+minVariantGain)*b.Rate()
 }

@@ -20,8 +20,8 @@ type Setting struct {
 type Point struct {
 	Setting
 	Median time.Duration `json:"median_ns"`
-	// Fastest is the shortest run time. It is 0 in plans of version 0.3.0 and older.
-	Fastest time.Duration `json:"fastest_ns,omitempty"`
+	// Fastest is the shortest run time.
+	Fastest time.Duration `json:"fastest_ns"`
 	// P99 is the 99th percentile of the run times. With few runs, it equals the longest time.
 	P99  time.Duration `json:"p99_ns"`
 	Runs int           `json:"runs"` // number of timed runs

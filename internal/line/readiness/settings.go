@@ -16,7 +16,7 @@ func CannotApply(c inspection.CameraConn, r *inspection.Recipe) string {
 		return ""
 	}
 	return fmt.Sprintf("recipe %q states %s, but camera %s cannot be set: use a GenICam camera with "+
-		"'assay cameras run' of version 0.2.0 or later, or remove its view from the recipe's camera_settings",
+		"'assay cameras run', or remove its view from the recipe's camera_settings",
 		r.Name, wanted, c.Key.Camera)
 }
 

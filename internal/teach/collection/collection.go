@@ -170,7 +170,7 @@ func scoreKey(v draft.Version) string {
 	if !thresholds.CanRescore(v.Recipe) {
 		checks = v.Recipe.Digest
 	}
-	// The prefix keeps out the results of Assay 0.3.0, which lack some defects of bad images.
+	// The number is the format of the stored results. Raise it when they get further content.
 	return "2/" + checks + "/" + v.Model.Digest + "/" + v.Binding
 }
 
