@@ -82,9 +82,9 @@ func TestInvalidCacheFileIsIgnoredAndReplaced(t *testing.T) {
 		"empty":           {},
 		"cut off":         good[:len(good)/2],
 		"noise":           []byte("\x00\xff noise"),
-		"another format":  bytes.Replace(good, []byte(`"format": 1`), []byte(`"format": 99`), 1),
+		"another format":  bytes.Replace(good, []byte(`"format": 2`), []byte(`"format": 99`), 1),
 		"another model's": bytes.Replace(good, []byte(`"model": "abc"`), []byte(`"model": "xyz"`), 1),
-		"chooses nothing": []byte(`{"format":1,"key":{"model":"abc","device":"cpu",` +
+		"chooses nothing": []byte(`{"format":2,"key":{"model":"abc","device":"cpu",` +
 			`"cpu":"Some CPU @ 3 GHz","cores":2,"threads":2,"library":"onnxruntime 1.24.3"}}`),
 		"of another shape":  []byte(`[1, 2]`),
 		"null":              []byte(`null`),
