@@ -45,7 +45,7 @@ func (q *Queue[K, V]) Forecast(s *Sample[K, V], following Reservation[K], now ti
 		return inspection.Forecast{}
 	}
 	q.initSample(s, t)
-	q.lines.Advance(now)
+	q.arbiter.Advance(now)
 	f := q.forecast(s, e, q.policy(), t)
 	if s.due != noDeadline && f.Done() > time.Duration(slackFraction*float64(s.due-t)) {
 		m := q.policy()
@@ -116,9 +116,9 @@ func (q *Queue[K, V]) forecast(
 	all := weightedBacklog(ahead, priorityOf(s))
 	free := q.timeUntilFree(t)
 	f.Wait = startDelay(free, all)
-	if a := q.lines.accounts[s.Line]; priorityOf(s) == line && s.Line != "" && a != nil && q.lines.Above(a) {
+	if a := q.arbiter.accounts[s.Line]; priorityOf(s) == production && s.Line != "" && a != nil && q.arbiter.Above(a) {
 		// The other lines' future frames will overtake this sample.
-		f.Wait = time.Duration(float64(f.Wait) / q.lines.leftFor(a, q.epoch.Add(t)))
+		f.Wait = time.Duration(float64(f.Wait) / q.arbiter.leftFor(a, q.epoch.Add(t)))
 	}
 	largest := e.current[e.efficient[len(e.efficient)-1]].Size
 	if f.Wait > 0 && e.lowersMeanLatency(e.efficient[len(e.efficient)-1], largest) {
@@ -194,7 +194,7 @@ func (q *Queue[K, V]) backlogAhead(
 		fill := q.predictFill(p, t)
 		switch {
 		case c == priority && lines != nil:
-			n = lines.ahead(q.lines.accounts[p.Line], n, m.cost(e, fill), before)
+			n = lines.ahead(q.arbiter.accounts[p.Line], n, m.cost(e, fill), before)
 		case c == priority && !before:
 			n = 0
 		}
@@ -221,21 +221,21 @@ type precedence struct {
 
 // precedenceOver returns the precedence for a new sample, or nil if the order of the deadlines decides alone.
 func (q *Queue[K, V]) precedenceOver(s *Sample[K, V], e *runEstimate, m batchPolicy) *precedence {
-	own := q.lines.accounts[s.Line]
+	own := q.arbiter.accounts[s.Line]
 	if own == nil {
 		own = &Account{}
 	}
 	isOther := func(a *Account) bool { return a != own }
-	if priorityOf(s) != line || s.Line == "" || !slices.ContainsFunc(q.waiting, isOther) &&
+	if priorityOf(s) != production || s.Line == "" || !slices.ContainsFunc(q.arbiter.waiting, isOther) &&
 		!slices.ContainsFunc(q.reservations, func(r *Reservation[K]) bool { return r.Line != s.Line }) {
 		return nil
 	}
 	samples := own.waiting + 1 + s.Following
 	return &precedence{
-		shares:   q.lines,
+		shares:   q.arbiter.Shares,
 		own:      own,
 		debt:     own.debt + float64(samples)*m.cost(e, s.fill),
-		byShares: m.byShares || q.lines.Above(own),
+		byShares: m.byShares || q.arbiter.Above(own),
 		counted:  map[*Account]float64{},
 	}
 }

@@ -47,8 +47,8 @@ func (q *Queue[K, V]) noteLocal(s *Sample[K, V], e *runEstimate, now time.Time) 
 // d. It also returns how many samples of those lines are queued or running. A line that loses frames because it is above
 // its share reserves nothing.
 func (q *Queue[K, V]) reserved(d time.Duration, now time.Time) (executors, samples int) {
-	for _, a := range q.lines.accounts {
-		if n := &a.local; now.Sub(n.seen) <= lineMemory && n.slack < d && !(a.losing && q.lines.Above(a)) {
+	for _, a := range q.arbiter.accounts {
+		if n := &a.local; now.Sub(n.seen) <= lineMemory && n.slack < d && !q.arbiter.losesByExcess(a) {
 			executors += int(n.executors + 0.5)
 			samples += a.waiting - a.guests + a.running
 		}
@@ -70,9 +70,9 @@ func (q *Queue[K, V]) guestLimit(
 	if executors, _ := q.reserved(batchTime(largest), now); executors == 0 {
 		return 0, false
 	}
-	others := q.depth[line] - q.guests
+	others := q.depth[production] - q.guests
 	for i, end := range q.busyUntil {
-		if r := &q.batches[i]; end != idle && r.priority == line && !r.guest {
+		if r := &q.batches[i]; end != idle && r.priority == production && !r.guest {
 			others += r.count
 		}
 	}

@@ -17,7 +17,7 @@ import (
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
 	q.finishBatch(executor, t)
-	q.lines.Advance(now)
+	q.arbiter.Advance(now)
 	var d Decision[K, V]
 	for priority := range q.lanes {
 		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
@@ -51,7 +51,7 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	for _, s := range d.Batch {
 		q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
 	}
-	if priority == line {
+	if priority == production {
 		q.chargeLines(r, d.Batch, now)
 		l.estimate.calm.noteStart(first.executors > 1)
 	}
@@ -98,7 +98,7 @@ func (q *Queue[K, V]) selectBatch(t time.Duration) (_ *lane[K, V], _ window, ret
 	}
 	for len(waiting) > 0 {
 		priority := q.classes.next(waiting, longest)
-		if priority == line {
+		if priority == production {
 			if l, w := q.fairBatch(t); l != nil {
 				return l, w, 0
 			}
@@ -145,7 +145,8 @@ func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
 	q.busyUntil[executor] = idle
 	r := &q.batches[executor]
 	r.ended = t
-	q.releaseLines(r, q.epoch.Add(t))
+	q.arbiter.finish(r.holds, q.epoch.Add(t))
+	r.holds = r.holds[:0]
 	q.classes.adjust(r.priority, t-r.start-r.expected)
 }
 

@@ -97,13 +97,10 @@ type Queue[K comparable, V any] struct {
 	estimates map[K]*runEstimate
 	fills     fillRates
 	classes   strideScheduler
-	lines     *Shares
-	waiting   []*Account // waiting lists the lines that have queued samples.
-	guests    int        // guests counts the queued samples with inspection.OriginGuest.
-	// backlogSince is when the queue of production samples was last empty.
-	backlogSince time.Duration
-	lanes        [numPriorities][]*lane[K, V]
-	depth        [numPriorities]int
+	arbiter   arbiter
+	guests    int // guests counts the queued samples with inspection.OriginGuest.
+	lanes     [numPriorities][]*lane[K, V]
+	depth     [numPriorities]int
 	// parallelUntil is when the running multi-threaded batch is expected to finish. All executors are busy until then.
 	parallelUntil time.Duration
 	closed        bool
@@ -140,7 +137,7 @@ func New[K comparable, V any](config Config, now time.Time) (*Queue[K, V], error
 		epoch:     now,
 		estimates: map[K]*runEstimate{},
 		fills:     fillRates{},
-		lines:     NewShares(config.Executors),
+		arbiter:   arbiter{Shares: NewShares(config.Executors)},
 		busyUntil: slices.Repeat([]time.Duration{idle}, config.Executors),
 		batches:   make([]runningBatch, config.Executors),
 	}, nil
@@ -235,12 +232,12 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	}
 	q.initSample(s, t)
 	priority := priorityOf(s)
-	if priority == line && s.Following == 0 {
+	if priority == production && s.Following == 0 {
 		e.calm.noteArrival(q.config.Executors, t)
 	}
 	s.account = nil
-	if priority == line {
-		s.account = q.lines.Account(s.Line, now)
+	if priority == production {
+		s.account = q.arbiter.Account(s.Line, now)
 	}
 	switch {
 	case q.infeasible(s, e, t):
@@ -259,18 +256,12 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 		q.classes.join(priority)
 	}
 	if a := s.account; a != nil {
-		if len(q.waiting) == 0 {
-			q.backlogSince = t
-		}
 		q.noteLocal(s, e, now)
-		q.lines.noteDemand(a, q.policy().cost(e, s.fill), now)
-		if a.Enqueue(); a.waiting == 1 {
-			q.waiting = append(q.waiting, a)
-		}
+		q.arbiter.enqueue(a, q.policy().cost(e, s.fill), now)
 		q.countGuest(s, 1)
 	}
 	q.depth[priority]++
-	s.executors = q.depth[line] + q.running(line) + s.Following
+	s.executors = q.depth[production] + q.running(production) + s.Following
 	s.queued = true
 	l := q.ensureLane(priority, s.Session, e)
 	at, _ := slices.BinarySearchFunc(l.samples, s, compareDeadlines)
@@ -282,7 +273,7 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 func (q *Queue[K, V]) hasRoom(s *Sample[K, V]) bool {
 	depth := q.depth[priorityOf(s)]
 	if a := s.account; a != nil {
-		return inspection.HasRoom(q.config.Depth, depth, a.waiting, len(q.waiting))
+		return inspection.HasRoom(q.config.Depth, depth, a.waiting, len(q.arbiter.waiting))
 	}
 	return depth < q.config.Depth || q.overtakesYielding(s)
 }
@@ -414,8 +405,7 @@ func (q *Queue[K, V]) drop(s *Sample[K, V], t time.Duration) {
 	q.noteDropped(s, t)
 	q.take(s)
 	if s.account != nil {
-		s.account.Lose()
-		q.forgetServedLines()
+		q.arbiter.lose(s.account)
 	}
 }
 
@@ -429,8 +419,7 @@ func (q *Queue[K, V]) Remove(s *Sample[K, V]) bool {
 	}
 	q.take(s)
 	if s.account != nil {
-		s.account.Cancel()
-		q.forgetServedLines()
+		q.arbiter.cancel(s.account)
 	}
 	return true
 }

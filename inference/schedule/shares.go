@@ -60,8 +60,8 @@ type Account struct {
 	// been lost since the line was last served.
 	losing, lostLately bool
 
-	// The remaining fields belong to the Queue.
-	rank    int // rank is the line's position in Queue.waitingLines.
+	// The remaining fields belong to the Queue and its arbiter.
+	rank    int // rank is the line's place in the order of precedence, from 0. See arbiter.rankLines.
 	guests  int // guests counts the waiting samples that could be in time on another node.
 	running int // running counts the samples in running batches.
 	local   localNeeds

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	line = int(inspection.PriorityLine)
-	bulk = int(inspection.PriorityBulk)
+	production = int(inspection.PriorityLine)
+	bulk       = int(inspection.PriorityBulk)
 
 	// toleratedRisk is the fraction of time during which low-priority work may keep the executors so busy that a new
 	// production frame could miss its deadline. It counts only inference. Replays also read images and save results, so
@@ -122,7 +122,7 @@ func (q *Queue[K, V]) pace(l *lane[K, V], w window, t time.Duration) (_ window, 
 func (q *Queue[K, V]) lineCanWait(d, t time.Duration) bool {
 	var waiting backlog
 	due := noDeadline
-	for _, l := range q.lanes[line] {
+	for _, l := range q.lanes[production] {
 		first := l.samples[0]
 		waiting.add(l.estimate, len(l.samples)+first.Following, first.fill, q.policy())
 		due = min(due, first.due)
