@@ -91,7 +91,7 @@ func TestReducedFrameGetsTheJudgementOfTheWholeFrame(t *testing.T) {
 			t.Run(name+", "+part, func(t *testing.T) {
 				job := jobFor(t, c.text, im)
 				want := judge(t, job)
-				if isDim := part == "dim"; isDim && inspection.LightingNote(want.Detail) == "" {
+				if isDim := part == "dim"; isDim && want.LightingNote == "" {
 					t.Fatalf("the whole frame has no note on its lighting: %q", want.Detail)
 				}
 				expected, _ := e.ForecastReduction(job)

@@ -420,7 +420,8 @@ func (c *evaluation) ruling() Ruling {
 		details = append(details, refusalDetails(c.refusals)...)
 	}
 	if c.lighting != "" {
-		details = append(details, lightingPrefix+c.lighting)
+		out.LightingNote = lightingPrefix + c.lighting
+		details = append(details, out.LightingNote)
 	}
 	out.Verdict = Strictest(verdicts...)
 	out.Reason = c.reason(out.Verdict)

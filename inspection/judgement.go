@@ -271,8 +271,7 @@ type Observation struct {
 	// Misshapen describes what is wrong with the part's shape, such as its length. If it is set, the part cannot pass,
 	// but its defects are still reported.
 	Misshapen error
-	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
-	// verdict.
+	// Lighting says how the lighting differs from the training images. It becomes Judgement.LightingNote.
 	Lighting string
 	// Candidates lists the model's detections. It includes at least those whose score reaches the recipe's report_at.
 	Candidates []Candidate
@@ -324,6 +323,8 @@ type Ruling struct {
 	Reason Reason
 	// Detail explains the verdict to a person. For PASS, it is empty or contains only a note on the lighting.
 	Detail string
+	// LightingNote has the same meaning as in [Judgement].
+	LightingNote string
 	// Cause has the same meaning as in [Judgement].
 	Cause Problem
 	// Misshapen has the same meaning as in [ImageFacts].
@@ -376,6 +377,9 @@ type Judgement struct {
 	// Cause says why the recipe could not judge all of the image, such as TOO_DARK. It is also set if a defect fails
 	// the frame nevertheless. Its parameter "region" is set if the cause lies in a region. Detail has the text.
 	Cause Problem `json:"cause,omitzero"`
+	// LightingNote says how the lighting differs from the model's training images, and is empty if it does not. Detail
+	// ends with the same text. The note affects no verdict.
+	LightingNote string `json:"lighting_note,omitempty"`
 	// Regions contains the result for each region that a tool inspects, in the recipe's order.
 	Regions []RegionResult `json:"regions,omitempty"`
 	Facts   *ImageFacts    `json:"facts,omitempty"`

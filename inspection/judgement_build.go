@@ -10,6 +10,7 @@ func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at
 	j.Source = r.Source
 	j.Reason = r.Reason
 	j.Detail = r.Detail
+	j.LightingNote = r.LightingNote
 	j.Cause = r.Cause
 	j.Defects = r.Defects
 	j.Heatmap = r.Heatmap

@@ -10,8 +10,13 @@ func TestLightingIsNotedAndChangesNoVerdict(t *testing.T) {
 		if got.Verdict != plain.Verdict || got.Source != plain.Source || got.Reason != plain.Reason {
 			t.Errorf("got %+v, want as %+v", got, plain)
 		}
-		if LightingNote(got.Detail) != "lighting differs: darker" || LightingNote(plain.Detail) != "" {
-			t.Errorf("got %q and %q, want a note in the first alone", got.Detail, plain.Detail)
+		if got.LightingNote != "lighting differs: darker" || plain.LightingNote != "" {
+			t.Errorf("got %q and %q, want a note in the first alone", got.LightingNote, plain.LightingNote)
+		}
+		for _, r := range []Ruling{got, plain} {
+			if stored := StoredLightingNote(r.Detail); stored != r.LightingNote {
+				t.Errorf("the detail %q gives the note %q, want %q", r.Detail, stored, r.LightingNote)
+			}
 		}
 	}
 }

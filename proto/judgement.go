@@ -30,6 +30,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Codes:      MapSlice(j.Codes, fromCodeReading),
 
 		SpotCheckChance: j.SpotCheckChance,
+		LightingNote:    textOrAbsent(j.LightingNote),
 	}
 }
 
@@ -58,6 +59,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Codes:     MapSlice(j.GetCodes(), toCodeReading),
 
 		SpotCheckChance: j.GetSpotCheckChance(),
+		LightingNote:    j.GetLightingNote(),
 	}
 }
 
@@ -73,12 +75,16 @@ func MapSlice[A, B any](in []A, convert func(A) B) []B {
 	return out
 }
 
+// textOrAbsent returns the value of an optional field that is absent if its text is empty.
+func textOrAbsent(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return new(text)
+}
+
 // FromDefect returns the message for a defect.
 func FromDefect(d inspection.Defect) *assayv1.Defect {
-	var fill *string
-	if d.Fill != "" {
-		fill = new(string(d.Fill))
-	}
 	return &assayv1.Defect{
 		Id:          FromInt(d.ID),
 		Class:       d.Class,
@@ -99,7 +105,7 @@ func FromDefect(d inspection.Defect) *assayv1.Defect {
 		Count:       fromOptional(d.Count, fromWrongCount),
 		Value:       fromOptional(d.Value, FromValue),
 		Polygon:     MapSlice(d.Polygon, FromPoint),
-		Fill:        fill,
+		Fill:        textOrAbsent(string(d.Fill)),
 	}
 }
 

@@ -15501,13 +15501,16 @@ components:
         cause:
           allOf:
             - $ref: '#/components/schemas/Problem'
-          description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
+          description: Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe did not run, and old records may lack it. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE, the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
         ejectOnly:
           type: boolean
           description: True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has confirmed the defect. The frame still enters the review queue for any other cause, such as a hold.
         variant:
           type: string
           description: The graph of the model that ran, such as "default" or "int8". With several models, the names are joined like those in `model`. Empty if no model ran.
+        lightingNote:
+          type: string
+          description: Says how the lighting differs from the model's training images, and is absent if it does not. `detail` ends with the same text. The note affects no verdict.
       description: 'The outcome of one inspection of a frame: the verdict, and the findings that led to it.'
       required:
         - role
@@ -20340,7 +20343,7 @@ components:
         - `SCORE_SOURCE_CHOSEN`: An image of the collection that a person uploaded or took in setup mode, and that the model has not learned.
         - `SCORE_SOURCE_HELD_OUT`: A taught image, which was scored by cross-validation.
         - `SCORE_SOURCE_RECORDED`: An image of the collection that comes from production, and that the model has not learned.
-        - `SCORE_SOURCE_LEARNED`: An image of a taught part that has no held-out score, for example because Assay 0.2.0 taught the model. Its score is too good, so the chart leaves it out.
+        - `SCORE_SOURCE_LEARNED`: An image of a taught part that has no held-out score. Its score is too good, so the chart leaves it out.
         - `SCORE_SOURCE_LINE`: A recent production part.
       enum:
         - SCORE_SOURCE_UNSPECIFIED
@@ -21299,7 +21302,7 @@ components:
           description: The region in which a measurement was outside its limits. It is set only when grouping by class.
         value:
           type: string
-          description: The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these names, and get a separate row.
+          description: The name of the measurement that was outside its limits. It is set only when grouping by class. The classes below_limit and above_limit then get one row per region and measurement. Defects that were counted without these names get a separate row.
         reason:
           type: string
           description: Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only when grouping by reason or named_reason. docs/reference/statistics.md lists the reasons, and later versions may add others.

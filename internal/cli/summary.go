@@ -60,11 +60,11 @@ func (s *Summary) Add(o camera.Outcome) {
 
 	if JudgedByModel(o) {
 		s.Judged++
-		if inspection.LightingNote(o.Answer.Judgement.Detail) != "" {
+		if o.Answer.Judgement.LightingNote != "" {
 			s.LightingDiffers++
 		}
 	} else {
-		reason := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
+		reason := OutcomeSummary(o, nil)
 		s.countUnjudged(reason)
 		var bad *camera.AcquisitionError
 		if errors.As(o.Err, &bad) && len(s.files[reason]) < maxListedNames {
@@ -182,6 +182,15 @@ func Classes(defects []inspection.Defect) []string {
 		names[i] = d.Kind()
 	}
 	return names
+}
+
+// OutcomeSummary returns the VerdictSummary of a camera's outcome.
+func OutcomeSummary(o camera.Outcome, called []string) string {
+	detail := OutcomeDetail(o)
+	if o.Answer != nil {
+		detail = WithoutLightingNote(detail, o.Answer.Judgement.LightingNote)
+	}
+	return VerdictSummary(JudgedByModel(o), called, string(o.Reason), detail)
 }
 
 // OutcomeDetail explains a verdict. The text may span lines, and may be empty if a model judged the frame.

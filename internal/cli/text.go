@@ -160,6 +160,12 @@ func (g *Grid) PrintRow(cells ...string) error {
 // ReasonColumn is the heading for a table column that shows the result of VerdictSummary.
 const ReasonColumn = "DEFECTS OR REASON"
 
+// WithoutLightingNote removes a judgement's note on the lighting from its detail. One frame is too little evidence for a
+// change of light, so only Summary reports on it, for all frames together.
+func WithoutLightingNote(detail, note string) string {
+	return strings.TrimRight(strings.TrimSuffix(detail, note), "; ")
+}
+
 // VerdictSummary briefly explains a verdict. The argument `called` contains the class of each reported defect. If the
 // defects caused the verdict, the summary is just their class names. Otherwise it begins with reason and detail.
 func VerdictSummary(byModel bool, called []string, reason, detail string) string {
@@ -167,9 +173,6 @@ func VerdictSummary(byModel bool, called []string, reason, detail string) string
 	if byModel && (reason == string(inspection.ReasonNone) || reason == string(inspection.ReasonDefect)) {
 		return names
 	}
-	// Strip any note about changed lighting. One frame is too little evidence for it, and Summary reports on the
-	// lighting of all frames together.
-	detail = strings.TrimRight(strings.TrimSuffix(detail, inspection.LightingNote(detail)), "; ")
 	parts := []string{OrDash(reason)}
 	// Remove the ErrImage prefix, because it only repeats the reason code.
 	if detail = strings.TrimPrefix(detail, inspection.ErrImage.Error()+": "); detail != "" {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/clitest"
 )
@@ -72,6 +74,15 @@ func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
 	}
 	if got := cli.OneLine("first\n  second"); got != "first second" {
 		t.Errorf("got %q, want one line", got)
+	}
+}
+
+func TestARowLeavesOutTheNoteOnLighting(t *testing.T) {
+	const note = "lighting differs: darker"
+	j := inspection.Judgement{Source: inspection.SourceRule, Detail: "too blurred; " + note, LightingNote: note}
+	o := camera.Outcome{Reason: inspection.ReasonImageLimits, Answer: &inspection.Answer{Judgement: j}}
+	if got, want := cli.OutcomeSummary(o, nil), "IMAGE_LIMITS: too blurred"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

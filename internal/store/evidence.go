@@ -78,6 +78,7 @@ func (j *storedJudgement) judgement() inspection.Judgement {
 	if j.Heatmap != nil {
 		j.Heatmap.PNG = j.png
 	}
+	j.LightingNote = inspection.StoredLightingNote(j.Detail)
 	return j.Judgement
 }
 

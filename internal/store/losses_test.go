@@ -101,9 +101,9 @@ func TestLossEndsWhenALateImageIsSentAgain(t *testing.T) {
 }
 
 // observeLight answers n frames of one camera. Their judgements have the given detail.
-func observeLight(s *store.Store, n int, detail string) {
+func observeLight(s *store.Store, n int, note string) {
 	e := storetest.Entry(1, inspection.Pass)
-	e.Judgement.Detail = detail
+	e.Judgement.LightingNote = note
 	for range n {
 		s.ObserveAnswer(
 			inspection.Job{Frame: *e.Frame, Received: time.Now()},

@@ -41,7 +41,7 @@ func (a *answerTimes) observeLight(f *inspection.Frame, j *inspection.Judgement,
 	h.differing = h.differing << 1 & (1<<lightWindow - 1)
 	cause := j.CauseCode()
 	if cause == string(inspection.CauseTooDark) || cause == string(inspection.CauseTooBright) ||
-		inspection.LightingNote(j.Detail) != "" {
+		j.LightingNote != "" {
 		h.differing |= 1
 	}
 	if h.differing == 0 {

@@ -140,7 +140,10 @@ const views: View[] = [
   {
     name: 'a light that has changed',
     async mock(page, results) {
-      for (const { judgements } of results) judgements[0].detail = 'lighting differs: 15 % darker'
+      const lightingNote = 'lighting differs: 15 % darker'
+      for (const { judgements } of results) {
+        Object.assign(judgements[0], { detail: lightingNote, lightingNote })
+      }
       await mockResults(page, results)
       const previous = Array.from({ length: 12 }, () => results[0])
       await mockJson(page, '**/v1/results?*page_size=160*', { results: previous })

@@ -2,8 +2,11 @@ import { expect, test } from 'vitest'
 import { countLightChanges, withoutLightingNote } from '../src/details/lighting.ts'
 import type { Result } from '../src/wire.gen.ts'
 
-const frames = (count: number, detail: string, view = 'top') =>
-  Array.from({ length: count }, () => ({ frame: { view }, judgements: [{ detail }] }) as Result)
+const frames = (count: number, lightingNote: string, view = 'top') =>
+  Array.from(
+    { length: count },
+    () => ({ frame: { view }, judgements: [{ lightingNote }] }) as Result,
+  )
 
 const note = 'lighting differs: 15 % darker than the training images'
 const [dark] = frames(1, note)
@@ -18,5 +21,7 @@ test('the light differs only if it does in most of the last 20 frames of a view'
 })
 
 test('the details of one part leave the light out', () => {
-  expect([note, `2 open; ${note}`].map(withoutLightingNote)).toEqual(['', '2 open'])
+  const details = [note, `2 open; ${note}`]
+  const shown = details.map((detail) => withoutLightingNote({ detail, lightingNote: note }))
+  expect(shown).toEqual(['', '2 open'])
 })

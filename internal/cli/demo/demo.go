@@ -179,7 +179,7 @@ func streamBoards(ctx context.Context, a *cli.App, source *synthetic.Source) (fa
 				found = cli.Classes(o.Answer.Judgement.Called())
 			}
 			return rows.PrintRow(o.Frame.Serial, o.Verdict.String(), cli.FormatMillis(o.Latency),
-				cli.VerdictSummary(cli.JudgedByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)),
+				cli.OutcomeSummary(o, found),
 				truthText(names, len(marks)))
 		},
 	)

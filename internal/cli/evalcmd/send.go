@@ -100,7 +100,7 @@ func sendSet(
 			if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
 				_ = bar.Clear()
 				fmt.Fprintf(os.Stderr, "assay: %s was not judged: %s %s\n", cli.Sanitize(acquisition.Name),
-					o.Verdict, cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)))
+					o.Verdict, cli.OutcomeSummary(o, nil))
 			}
 			return nil
 		},

@@ -259,7 +259,7 @@ func resultRow(r *assayv1.Result) []string {
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(),
 		imageColumn(r.GetImage()),
 		cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()),
-			r.GetEffective().GetReason(), j.GetDetail()),
+			r.GetEffective().GetReason(), cli.WithoutLightingNote(j.GetDetail(), j.GetLightingNote())),
 	}
 }
 

@@ -243,7 +243,7 @@ func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o 
 	if serial == "" && o.Err != nil {
 		serial = acquisition.Name
 	}
-	summary := cli.VerdictSummary(cli.JudgedByModel(o), called, string(o.Reason), cli.OutcomeDetail(o))
+	summary := cli.OutcomeSummary(o, called)
 	if classes := sortedClasses(o); len(classes) > 0 && o.Verdict == inspection.Pass {
 		summary = cli.Sanitize(cli.CountNames(slices.Sorted(maps.Values(classes))))
 	}

@@ -552,8 +552,8 @@ type StatsGroup struct {
 	// The region in which a measurement was outside its limits. It is set only when grouping by class.
 	Region *string `protobuf:"bytes,21,opt,name=region,proto3,oneof" json:"region,omitempty"`
 	// The name of the measurement that was outside its limits. It is set only when grouping by class. The classes
-	// below_limit and above_limit then get one row per region and measurement. Defects counted by Assay 0.1.0 lack these
-	// names, and get a separate row.
+	// below_limit and above_limit then get one row per region and measurement. Defects that were counted without these
+	// names get a separate row.
 	Value *string `protobuf:"bytes,22,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	// Why the first-pass yield lacks these parts, such as "defect:crack", "not_judged:TOO_DARK" or "late". It is set only
 	// when grouping by reason or named_reason. docs/reference/statistics.md lists the reasons, and later versions may add

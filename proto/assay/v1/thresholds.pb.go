@@ -90,8 +90,7 @@ const (
 	ScoreSource_SCORE_SOURCE_HELD_OUT ScoreSource = 2
 	// An image of the collection that comes from production, and that the model has not learned.
 	ScoreSource_SCORE_SOURCE_RECORDED ScoreSource = 3
-	// An image of a taught part that has no held-out score, for example because Assay 0.2.0 taught the model. Its score
-	// is too good, so the chart leaves it out.
+	// An image of a taught part that has no held-out score. Its score is too good, so the chart leaves it out.
 	ScoreSource_SCORE_SOURCE_LEARNED ScoreSource = 4
 	// A recent production part.
 	ScoreSource_SCORE_SOURCE_LINE ScoreSource = 5

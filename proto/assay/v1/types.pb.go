@@ -2165,7 +2165,7 @@ type Judgement struct {
 	SpotCheckChance float64 `protobuf:"fixed64,16,opt,name=spot_check_chance,json=spotCheckChance,proto3" json:"spot_check_chance,omitempty"`
 	// Says more exactly than `reason` why the recipe could not judge all of the image, for example TOO_DARK with the
 	// parameters "value" and "limit". It is also set if a defect fails the frame nevertheless. It is absent if the recipe
-	// did not run, and in records from before version 0.3.0. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE,
+	// did not run, and old records may lack it. `detail` contains the text. For NOT_LOCATED and WRONG_SHAPE,
 	// the optional parameter "guard" names the locator's check that refused the image, for example LOCATE_FLIPPED.
 	Cause *Problem `protobuf:"bytes,22,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
 	// True if this FAIL for a called defect needs no review, because the recipe has the key `eject_only`. Nobody has
@@ -2173,7 +2173,10 @@ type Judgement struct {
 	EjectOnly bool `protobuf:"varint,23,opt,name=eject_only,json=ejectOnly,proto3" json:"eject_only,omitempty"`
 	// The graph of the model that ran, such as "default" or "int8". With several models, the names are joined like those
 	// in `model`. Empty if no model ran.
-	Variant       *string `protobuf:"bytes,30,opt,name=variant,proto3,oneof" json:"variant,omitempty"`
+	Variant *string `protobuf:"bytes,30,opt,name=variant,proto3,oneof" json:"variant,omitempty"`
+	// Says how the lighting differs from the model's training images, and is absent if it does not. `detail` ends with
+	// the same text. The note affects no verdict.
+	LightingNote  *string `protobuf:"bytes,31,opt,name=lighting_note,json=lightingNote,proto3,oneof" json:"lighting_note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2351,6 +2354,13 @@ func (x *Judgement) GetEjectOnly() bool {
 func (x *Judgement) GetVariant() string {
 	if x != nil && x.Variant != nil {
 		return *x.Variant
+	}
+	return ""
+}
+
+func (x *Judgement) GetLightingNote() string {
+	if x != nil && x.LightingNote != nil {
+		return *x.LightingNote
 	}
 	return ""
 }
@@ -3079,7 +3089,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xce\x06\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x8a\a\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -3105,10 +3115,12 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x05cause\x18\x16 \x01(\v2\x11.assay.v1.ProblemH\x00R\x05cause\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"eject_only\x18\x17 \x01(\bR\tejectOnly\x12\x1d\n" +
-	"\avariant\x18\x1e \x01(\tH\x01R\avariant\x88\x01\x01B\b\n" +
+	"\avariant\x18\x1e \x01(\tH\x01R\avariant\x88\x01\x01\x12(\n" +
+	"\rlighting_note\x18\x1f \x01(\tH\x02R\flightingNote\x88\x01\x01B\b\n" +
 	"\x06_causeB\n" +
 	"\n" +
-	"\b_variant\"\x81\x01\n" +
+	"\b_variantB\x10\n" +
+	"\x0e_lighting_note\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +

@@ -57,7 +57,11 @@ func TestLightingDriftWarnsAndRefusesNothing(t *testing.T) {
 	n.Start().WaitReady()
 	c := n.NewCamera("cam")
 	show := func(want string, gain ...float64) {
-		j := n.Judge(c, inspection.Frame{Recipe: testutil.Boards, Image: litCover(t, 3, gain...)}).Answer.Judgement
+		answer := n.Judge(c, inspection.Frame{Recipe: testutil.Boards, Image: litCover(t, 3, gain...)}).Answer
+		j := answer.Judgement
+		if stored := n.Result(answer.ID).Primary().LightingNote; j.LightingNote != j.Detail || stored != j.Detail {
+			t.Errorf("gain %v: got the note %q, and %q in the record; want %q", gain, j.LightingNote, stored, j.Detail)
+		}
 		if j.Verdict != inspection.Pass || (want == "") != (j.Detail == "") || !strings.Contains(j.Detail, want) {
 			t.Errorf("gain %v: got %v, %q; want PASS, %q", gain, j.Verdict, j.Detail, want)
 		}

@@ -59,7 +59,7 @@ budget: 2s
 				a, isReduced := p.compare(kind, rawColour(im, light))
 				j := a.Judgement
 				way := map[bool]string{false: "whole at " + j.Node, true: "reduced"}[isReduced]
-				note := map[bool]string{true: ", note on light"}[inspection.LightingNote(j.Detail) != ""]
+				note := map[bool]string{true: ", note on light"}[j.LightingNote != ""]
 				counts[fmt.Sprintf("%s: %v %s%s, %s", kind, j.Verdict, cmp.Or(j.Cause.Code, "-"), note, way)]++
 				if isReduced {
 					reduced++

@@ -229,7 +229,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const { t, language, classLabel } = useApp()
   const { result } = item
   const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
-  const { recipe, model, detail, node, device } = judgement ?? {}
+  const { recipe, model, node, device } = judgement ?? {}
   const budget = result.frame?.budget
   const pose = locatedPose(result)
   const announced = result.announced.at(0)
@@ -262,7 +262,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
           ]}
         />
       </Fold>
-      <EngineerDetails messages={[withoutLightingNote(detail)]} />
+      <EngineerDetails messages={[withoutLightingNote(judgement)]} />
     </section>
   )
 }

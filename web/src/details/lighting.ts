@@ -1,14 +1,10 @@
 // Whether a camera's light has changed. Pure functions. Mirrors inference.lightingMonitor.
-import type { Result } from '../wire.gen.ts'
-
-/** Begins the last clause of a judgement's detail. Mirrors inspection.LightingNote. */
-const lightingNote = 'lighting differs: '
+import type { Judgement, Result } from '../wire.gen.ts'
 
 /** How many of a camera's last frames count. */
 export const lightingWindow = 20
 
-export const isOtherwiseLit = (result: Result) =>
-  result.judgements.some((j) => j.detail.includes(lightingNote))
+export const isOtherwiseLit = (result: Result) => result.judgements.some((j) => j.lightingNote)
 
 /** How many of the last frames, up to a result, differ; 0 unless most do. A broken part is darker or brighter too. */
 export function countLightChanges(result: Result, previous: Result[]): number {
@@ -17,4 +13,5 @@ export function countLightChanges(result: Result, previous: Result[]): number {
   return count > lightingWindow / 2 ? count : 0
 }
 
-export const withoutLightingNote = (detail = '') => detail.split(lightingNote)[0].replace(/; $/, '')
+export const withoutLightingNote = ({ detail = '', lightingNote = '' }: Partial<Judgement> = {}) =>
+  detail.replace(lightingNote, '').replace(/; $/, '')

@@ -395,7 +395,7 @@ class RecipeRef(_message.Message):
     def __init__(self, name: _Optional[str] = ..., revision: _Optional[int] = ..., digest: _Optional[str] = ...) -> None: ...
 
 class Judgement(_message.Message):
-    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance", "cause", "eject_only", "variant")
+    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance", "cause", "eject_only", "variant", "lighting_note")
     ROLE_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
@@ -417,6 +417,7 @@ class Judgement(_message.Message):
     CAUSE_FIELD_NUMBER: _ClassVar[int]
     EJECT_ONLY_FIELD_NUMBER: _ClassVar[int]
     VARIANT_FIELD_NUMBER: _ClassVar[int]
+    LIGHTING_NOTE_FIELD_NUMBER: _ClassVar[int]
     role: Role
     verdict: Verdict
     source: Source
@@ -438,7 +439,8 @@ class Judgement(_message.Message):
     cause: Problem
     eject_only: bool
     variant: str
-    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., eject_only: bool = ..., variant: _Optional[str] = ...) -> None: ...
+    lighting_note: str
+    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ..., cause: _Optional[_Union[Problem, _Mapping]] = ..., eject_only: bool = ..., variant: _Optional[str] = ..., lighting_note: _Optional[str] = ...) -> None: ...
 
 class EffectiveVerdict(_message.Message):
     __slots__ = ("verdict", "source", "reason")
