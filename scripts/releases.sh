@@ -20,6 +20,8 @@ refuse() {
 
 oasdiff() { scripts/go-tool.sh github.com/oasdiff/oasdiff 1.46.0 "$@"; }
 descriptors() { scripts/buf.sh build --exclude-source-info -o -; }
+# Prints the headings and the fenced blocks of a page, which are all that the tests of its commands read.
+commands() { awk '/^```/ { inside = !inside; print; next } inside || /^## /' "$1"; }
 migrations() { sha256sum internal/store/migrations/*/*.sql; }
 
 check() {
@@ -54,12 +56,14 @@ record() {
   fi
   descriptors | gzip -9n >"$current/grpc.binpb.gz"
   gzip -9n <proto/openapi.yaml >"$current/openapi.yaml.gz"
+  commands README.md >"$current/readme.txt"
+  commands docs/tutorial.md >"$current/tutorial.txt"
   recorded
 }
 
 recorded() {
   local file
-  for file in sqlite.tar.gz postgres.tar.gz migrations.sha256 grpc.binpb.gz openapi.yaml.gz; do
+  for file in sqlite.tar.gz postgres.tar.gz migrations.sha256 grpc.binpb.gz openapi.yaml.gz {readme,tutorial}.txt; do
     if [ ! -s "$current/$file" ]; then
       refuse "$current/$file is missing. Restore it. For a new version, run 'make fixture' and commit the folder."
       return

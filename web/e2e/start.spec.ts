@@ -10,7 +10,7 @@ import { expect, test } from './support/fixtures.ts'
 import { beginProduct, chooseCheck, Journey, openTab, runFolder } from './support/journey.ts'
 import { password, type AssayNode } from './support/node.ts'
 import { filesIn, markDefects, submit } from './support/teaching.ts'
-import { playPlcAndMes } from './support/tutorial.ts'
+import { playPlcAndMes, readTutorials } from './support/tutorial.ts'
 
 const plain = { 'recipes.dir': '' }
 
@@ -34,103 +34,107 @@ const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 const question = (page: Page) => page.getByRole('heading', { name: 'What do you want to check?' })
 
-test.describe('docs/tutorial.md', () => {
-  test.use({ nodeSetup: { settings: plain } })
+for (const { file, steps } of readTutorials()) {
+  test.describe(file, () => {
+    test.use({ nodeSetup: { settings: plain } })
 
-  test('a camera is added, a product is taught and released, and its bad part fails', async ({
-    node,
-    page,
-    review,
-  }) => {
-    const camera = await startCamera(node)
-    const agent = startAgent(node)
-    await expect.poll(() => node.get('v1/agents')).toHaveProperty('agents.length', 1)
-    const job = await Journey.start(page, node.url)
-    const parts = async (query = '') =>
-      (await node.get<ListPartsResponse>(`v1/parts?${query}`)).parts
-    // Until the last step, the test only uses the page, puts parts before the camera, and reads.
+    test('a camera is added, a product is taught and released, and its bad part fails', async ({
+      node,
+      page,
+      review,
+    }) => {
+      const camera = await startCamera(node)
+      const agent = startAgent(node)
+      await expect.poll(() => node.get('v1/agents')).toHaveProperty('agents.length', 1)
+      const job = await Journey.start(page, node.url)
+      const parts = async (query = '') =>
+        (await node.get<ListPartsResponse>(`v1/parts?${query}`)).parts
+      // Until the last step, the test only uses the page, puts parts before the camera, and reads.
 
-    await test.step('the page opens on New product', async () => {
-      await expect(question(page)).toBeVisible()
-      await expect(page.getByRole('alert')).toHaveText([''])
-      await auditConsole(review, 'start-welcome')
-    })
+      await test.step('the page opens on New product', async () => {
+        await expect(question(page)).toBeVisible()
+        await expect(page.getByRole('alert')).toHaveText([''])
+        await auditConsole(review, 'start-welcome')
+      })
 
-    await test.step('add the camera', async () => {
-      await review.button('From a camera').click()
-      await review.button('Create station').click()
-      await page.getByRole('radio', { name: camera.serial }).click()
-      await review.button('Add camera').click()
-      await expect(page.getByText('Streaming')).toBeVisible()
-      await page.reload()
-      await expect(page.getByRole('application')).toContainText('480 × 480 px')
-      await auditConsole(review, 'start-camera')
-      await expect.poll(async () => (await node.results('simulated=only')).some(isKept)).toBe(true)
-      await review.button('Use the latest image').click()
-    })
+      await test.step('add the camera', async () => {
+        await review.button('From a camera').click()
+        await review.button('Create station').click()
+        await page.getByRole('radio', { name: camera.serial }).click()
+        await review.button('Add camera').click()
+        await expect(page.getByText('Streaming')).toBeVisible()
+        await page.reload()
+        await expect(page.getByRole('application')).toContainText('480 × 480 px')
+        await auditConsole(review, 'start-camera')
+        await expect
+          .poll(async () => (await node.results('simulated=only')).some(isKept))
+          .toBe(true)
+        await review.button('Use the latest image').click()
+      })
 
-    await test.step('teach', async () => {
-      await page.getByLabel('Product name').fill('cover')
-      await chooseCheck(page, /^Surface/)
-      await expect(page.getByText('1 good, 0 bad')).toBeVisible()
-      await review.button(/^Take the next 20/).click()
-      await expect(page.getByText('21 good, 0 bad')).toBeVisible()
-      await submit(review, 'Teach')
-      await expect(review.section('What the model finds')).toContainText(
-        'Not yet tested with bad parts',
-      )
-      if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
-      await submit(review, 'Create product')
-    })
+      await test.step('teach', async () => {
+        await page.getByLabel('Product name').fill('cover')
+        await chooseCheck(page, /^Surface/)
+        await expect(page.getByText('1 good, 0 bad')).toBeVisible()
+        await review.button(/^Take the next 20/).click()
+        await expect(page.getByText('21 good, 0 bad')).toBeVisible()
+        await submit(review, 'Teach')
+        await expect(review.section('What the model finds')).toContainText(
+          'Not yet tested with bad parts',
+        )
+        if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
+        await submit(review, 'Create product')
+      })
 
-    await test.step('go live', async () => {
-      expect(await parts(), 'parts of the setup').toEqual([])
-      await review.button('Go live').click()
-      await expect(review.dialog).toContainText('not yet tested with bad parts')
-      await review.dialog.getByRole('button', { name: 'Go live' }).click()
-      await expect(link(page, 'Run screen')).toBeVisible()
-      const latest = review.section('Latest parts')
-      await expect(latest).toContainText('Pass')
-    })
+      await test.step('go live', async () => {
+        expect(await parts(), 'parts of the setup').toEqual([])
+        await review.button('Go live').click()
+        await expect(review.dialog).toContainText('not yet tested with bad parts')
+        await review.dialog.getByRole('button', { name: 'Go live' }).click()
+        await expect(link(page, 'Run screen')).toBeVisible()
+        const latest = review.section('Latest parts')
+        await expect(latest).toContainText('Pass')
+      })
 
-    await test.step('a bad part waits for an operator, until such parts fail', async () => {
-      const latest = review.section('Latest parts')
-      await camera.show('bad')
-      await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_REVIEW')
-      await expect(latest).not.toContainText('Pass')
-      await auditConsole(review, 'start-defect', { quick: true })
-      await review.button('Fail parts like this').click()
-      await auditConsole(review, 'start-try', { quick: true })
-      await review.button('Save and release').click()
-      await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_FAIL')
-      await expect(latest).toContainText('Fail')
-      await camera.show('good')
-      await auditConsole(review, 'start-live')
-    })
+      await test.step('a bad part waits for an operator, until such parts fail', async () => {
+        const latest = review.section('Latest parts')
+        await camera.show('bad')
+        await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_REVIEW')
+        await expect(latest).not.toContainText('Pass')
+        await auditConsole(review, 'start-defect', { quick: true })
+        await review.button('Fail parts like this').click()
+        await auditConsole(review, 'start-try', { quick: true })
+        await review.button('Save and release').click()
+        await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_FAIL')
+        await expect(latest).toContainText('Fail')
+        await camera.show('good')
+        await auditConsole(review, 'start-live')
+      })
 
-    expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
-    // The camera runs on, so the first page of all parts may have only good ones by now.
-    expect(await parts('verdict=FAIL')).not.toEqual([])
-    await job.finish({ clicks: 16 })
+      expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
+      // The camera runs on, so the first page of all parts may have only good ones by now.
+      expect(await parts('verdict=FAIL')).not.toEqual([])
+      await job.finish({ clicks: 16 })
 
-    await test.step('the running plant opens on the review', async () => {
-      await page.goto(node.url)
-      await expect(review.serial.or(page.getByRole('figure')).first()).toBeVisible()
-      expect(page.url()).toBe(node.url)
-    })
+      await test.step('the running plant opens on the review', async () => {
+        await page.goto(node.url)
+        await expect(review.serial.or(page.getByRole('figure')).first()).toBeVisible()
+        expect(page.url()).toBe(node.url)
+      })
 
-    await test.step('the PLC and the MES get the printed answers', async () => {
-      await review.navigate('stations/line-1/station-1')
-      await page.getByRole('combobox', { name: 'Trigger' }).selectOption('software')
-      await expect(page.getByText('Parts that go by while the camera restarts')).toBeVisible()
-      await review.button('Apply').click()
-      await review.dialog.getByLabel('Reason').fill('The PLC triggers')
-      await review.dialog.getByRole('button', { name: 'Apply' }).click()
-      await expect(review.dialog).toBeHidden()
-      await playPlcAndMes(node, agent, camera)
+      await test.step('the PLC and the MES get the printed answers', async () => {
+        await review.navigate('stations/line-1/station-1')
+        await page.getByRole('combobox', { name: 'Trigger' }).selectOption('software')
+        await expect(page.getByText('Parts that go by while the camera restarts')).toBeVisible()
+        await review.button('Apply').click()
+        await review.dialog.getByLabel('Reason').fill('The PLC triggers')
+        await review.dialog.getByRole('button', { name: 'Apply' }).click()
+        await expect(review.dialog).toBeHidden()
+        await playPlcAndMes(node, agent, camera, steps)
+      })
     })
   })
-})
+}
 
 test.describe('a node without configuration', () => {
   test.use({ nodeSetup: { settings: plain, cameras: true } })

@@ -113,9 +113,25 @@ func TestTutorialsPrintWhatTheyShow(t *testing.T) {
 	}
 }
 
+// The commands of each version's README must keep working too. Equal commands are typed only once.
 func TestREADMEWorksFromTopToBottom(t *testing.T) {
 	t.Parallel()
-	out := typeCommands(t, string(testutil.ReadFile(t, testutil.RepoPath("README.md"))))
+	recorded, err := filepath.Glob(testutil.RepoPath("test/releases/*/readme.txt"))
+	if err != nil || len(recorded) == 0 {
+		t.Fatalf("test/releases has no README: %v", err)
+	}
+	typed := map[string]bool{}
+	for _, file := range append(recorded, testutil.RepoPath("README.md")) {
+		page := string(testutil.ReadFile(t, file))
+		if commands := codeBlocks(page, "sh"); !typed[commands] {
+			typed[commands] = true
+			t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) { checkREADME(t, page) })
+		}
+	}
+}
+
+func checkREADME(t *testing.T, page string) {
+	out := typeCommands(t, page)
 	testutil.WantText(t, out, "DEMO-000059", "FAIL", "60 judged", "defects found", "Where to look next")
 	count := func(line string) int { return len(regexp.MustCompile(line).FindAllString(out, -1)) }
 	// Allow two of the six good parts to be wrongly flagged, because scores vary between processors.

@@ -1,8 +1,8 @@
 // Runs the commands of sections 6 and 7 of docs/tutorial.md, and compares their output with the printed one.
 import { execFile } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { promisify } from 'node:util'
+import { isDeepStrictEqual, promisify } from 'node:util'
 import { expect } from '@playwright/test'
 import type { SimulatedCamera } from './cameras.ts'
 import { waitTimeout } from './environment.ts'
@@ -10,16 +10,37 @@ import { privateAddress } from './network.ts'
 import type { AssayNode } from './node.ts'
 import type { Program } from './program.ts'
 
+const root = resolve(import.meta.dirname, '../../..')
+
+interface Step {
+  commands: string
+  output: string
+}
+
 /** The shell blocks from section 6 on, each with the output that is printed below it. */
-function readSteps(): { commands: string; output: string }[] {
-  const text = readFileSync(resolve(import.meta.dirname, '../../../docs/tutorial.md'), 'utf8')
+function readSteps(file: string): Step[] {
+  const text = readFileSync(resolve(root, file), 'utf8')
   const blocks = text.split('\n## 6. ')[1].matchAll(/```sh\n([^`]*)```(?:\s*```text\n([^`]*)```)?/g)
   return [...blocks].map(([, commands, output = '']) => ({ commands, output }))
 }
 
+/** Today's tutorial, and that of each version whose steps differ, because those must keep working. */
+export function readTutorials(): { file: string; steps: Step[] }[] {
+  const files = ['docs/tutorial.md', ...globSync('test/releases/*/tutorial.txt', { cwd: root })]
+  const all = files.map((file) => ({ file, steps: readSteps(file) }))
+  return all.filter(
+    ({ steps }, i) => i === all.findIndex((other) => isDeepStrictEqual(other.steps, steps)),
+  )
+}
+
 /** Plays the PLC and the MES. The agent's only camera must be set to the software trigger. */
-export async function playPlcAndMes(node: AssayNode, agent: Program, camera: SimulatedCamera) {
-  const [configure, goodPart, badPart, ...queries] = readSteps()
+export async function playPlcAndMes(
+  node: AssayNode,
+  agent: Program,
+  camera: SimulatedCamera,
+  steps: Step[],
+) {
+  const [configure, goodPart, badPart, ...queries] = steps
   expect(queries).toHaveLength(2)
   const plc = await privateAddress()
   const { listen } = await agent.waitForRecord('listen')
