@@ -131,6 +131,7 @@ package: ## Build the packages and archives for amd64 and arm64, with SBOMs and 
 .PHONY: fixture
 fixture: setup ## Record the data and the APIs of deploy/VERSION in test/releases, against which later builds are tested
 	@scripts/setup.sh postgres
+	@scripts/setup.sh openvino
 	@scripts/releases.sh record
 
 .PHONY: audit

@@ -1,4 +1,4 @@
-# After `make package`: docker build -f deploy/Dockerfile -t assay:0.6.0 build/package
+# After `make package`: docker build -f deploy/Dockerfile -t assay:0.7.0 build/package
 # For another architecture than the machine's, add --platform linux/arm64 or linux/amd64.
 # `make test SUITE=package` runs the RUN lines in a fresh Debian root.
 # Debian 13, because its Mesa knows newer GPUs.

@@ -15,4 +15,4 @@ from ._client import Camera, NotConnected, UnknownRecipe, connect
 from ._verdict import Defect, Object, Value, Verdict
 
 __all__ = ["Camera", "Defect", "NotConnected", "Object", "UnknownRecipe", "Value", "Verdict", "connect"]
-__version__ = "0.6.0"
+__version__ = "0.7.0"

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: assay
 description: Assay nodes for automated visual inspection
-version: 0.6.0
-appVersion: "0.6.0"
+version: 0.7.0
+appVersion: "0.7.0"

@@ -3,9 +3,12 @@ package optimizetest
 
 import (
 	"bytes"
+	"fmt"
 	"image"
 	"image/png"
+	"os"
 	"testing"
+	"testing/fstest"
 
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
@@ -64,4 +67,19 @@ func Image(t testing.TB, level uint8, number int) []byte {
 		t.Fatal(err)
 	}
 	return file.Bytes()
+}
+
+// Folder returns a folder with 30 good images, and 21 bad ones of which one is faint.
+func Folder(t testing.TB) string {
+	t.Helper()
+	files := fstest.MapFS{"bad/faint.png": {Data: Image(t, Faint, 0)}}
+	for i := range 30 {
+		files[fmt.Sprintf("good/%d.png", i)] = &fstest.MapFile{Data: Image(t, Clean, i)}
+		files[fmt.Sprintf("bad/%d.png", i%20)] = &fstest.MapFile{Data: Image(t, Strong, i)}
+	}
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

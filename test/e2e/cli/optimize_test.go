@@ -33,19 +33,6 @@ func spotNode(t *testing.T, name, openVINO string) *testutil.Node {
 	return n
 }
 
-// spotFolder returns a folder with 30 good images, and 21 bad ones of which one is faint.
-func spotFolder(t *testing.T) string {
-	t.Helper()
-	files := map[string][]byte{"bad/faint.png": optimizetest.Image(t, optimizetest.Faint, 0)}
-	for i := range 30 {
-		files[fmt.Sprintf("good/%d.png", i)] = optimizetest.Image(t, optimizetest.Clean, i)
-		files[fmt.Sprintf("bad/%d.png", i%20)] = optimizetest.Image(t, optimizetest.Strong, i)
-	}
-	dir := t.TempDir()
-	testutil.NoError(t, train.WriteFiles(dir, files))
-	return dir
-}
-
 func TestOptimizedVersionIsProvenAndReplayedWhereItCanRun(t *testing.T) {
 	t.Parallel()
 	testenv.Need(t, testenv.LacksOpenVINO())
@@ -58,7 +45,7 @@ func TestOptimizedVersionIsProvenAndReplayedWhereItCanRun(t *testing.T) {
 	without.UseDatabase(db)
 	without.ListenCluster(with.ClusterAddr())
 	without.Start().WaitReady()
-	images := spotFolder(t)
+	images := optimizetest.Folder(t)
 	wantOutput := func(n *testutil.Node, want string, args ...string) string {
 		t.Helper()
 		stdout, stderr, _ := n.Assay(args...)

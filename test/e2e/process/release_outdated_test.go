@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// The data of the previous version may still contain what a version before that has created. See ADR 0205.
+// The data of 0.5.0 may still contain what an older version has created. See ADR 0205.
 func TestOutdatedProductsStopAlone(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

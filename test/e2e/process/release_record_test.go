@@ -15,11 +15,13 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
 	"github.com/assay-vision/assay/internal/teach/train"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -139,6 +141,9 @@ func newFixture(t *testing.T) fixture {
 	// backbone would add 11 MB each time.
 	cfg.Models.Dir = filepath.Dir(testutil.TempFile(t, train.BackboneFile, graphtest.Backbone(t)))
 	f.Config = cfg
+	testenv.Need(t, testenv.LacksOpenVINO())
+	f.Env = append(f.Env, "ASSAY_OPENVINO_LIB="+testenv.OpenVINO())
+	videotest.UseDecoder(t)
 	return f
 }
 
@@ -172,6 +177,7 @@ func (f fixture) setUpPlant() {
 	apply(checkedRecipe)
 	f.setUpTools()
 	f.setUpObjects()
+	f.setUpOptimized()
 	for station, recipe := range map[string]string{"aoi": "plate", "final": "checked", "spare": "plate"} {
 		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe,
 			"--lot", "LOT-1", "--expiry", "2029-01-31")
@@ -188,9 +194,12 @@ func (f fixture) tellStory(beginOutage func()) {
 	f.judgeBottles("FIRST-")
 	f.correctCapClass("FIRST-WRONG-CAP")
 	f.judgeObjects("FIRST-")
+	f.judgeSpots("FIRST-")
 	if f.hasDetector() {
 		f.setUpDetector()
 		f.countTablets("FIRST-")
+		f.setUpBelt()
+		f.countBiscuits("belt")
 	}
 	spare := f.camera("spare")
 	f.Judge(spare, plate("IN-SETUP", noSpot))
@@ -301,7 +310,9 @@ func (f fixture) recordAnswers() {
 	now := time.Now().UTC()
 	period := "from=" + now.Add(-time.Hour).Format(time.RFC3339) + "&to=" + now.Format(time.RFC3339)
 	paths := []string{
-		"/v1/results",
+		"/v1/results?page_size=1000",
+		"/v1/results?field=mould%3DM7",
+		"/v1/job?line=line-1&station=spot",
 		"/v1/job?line=line-1&station=aoi",
 		"/v1/recipes/revisions",
 		"/v1/containments",

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"go/version"
 	"image"
 	"image/draw"
 	"image/png"
@@ -27,7 +28,7 @@ import (
 )
 
 // fixtureDatabases lists the databases for which upgrades are tested. For each of them, test/releases has data written
-// by the previous version of Assay. See the README in that folder.
+// by each version of Assay. See the README in that folder.
 var fixtureDatabases = []string{"sqlite", "postgres"}
 
 // fixture is a node whose data was written by a published version of Assay.
@@ -70,8 +71,14 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.judgeToolSamples("UPGRADED-")
 				f.judgeBottles("UPGRADED-")
 				f.judgeObjects("UPGRADED-")
-				if f.hasDetector() && filepath.Base(release) != "0.5.0" { // That version could not teach a detector.
+				if isSince(release, "0.6.0") && f.hasDetector() {
 					f.countTablets("UPGRADED-")
+				}
+				if isSince(release, "0.7.0") {
+					f.judgeSpots("UPGRADED-")
+				}
+				if isSince(release, "0.7.0") && f.hasDetector() {
+					f.countBiscuits("upgraded-belt")
 				}
 			})
 		}
@@ -87,6 +94,11 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 			testutil.WantText(t, status, "light at line-1/final/top", "may have been moved or calibrated")
 		})
 	}
+}
+
+// isSince reports whether a folder of test/releases is that of the given version, or of a later one.
+func isSince(release, first string) bool {
+	return version.Compare("go"+filepath.Base(release), "go"+first) >= 0
 }
 
 // unpackFixture extracts an archive of settings and data written by a published version of Assay. It configures a node
