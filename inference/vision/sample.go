@@ -20,12 +20,16 @@ func FromGray(im *image.Gray) *Raster {
 	return r
 }
 
+// Profile's positions are fixed-point numbers with this many bits behind the point.
+const (
+	fractionBits = 24
+	onePx        = 1 << fractionBits
+)
+
 // Profile samples a straight line. It sets out[i] to `gain` times the value that At gives for the point from + i*step,
 // where points are written as complex numbers. For a grey image it uses fixed-point numbers for speed, because
 // sampling takes much of a gauge's time.
 func (r *Raster) Profile(out []float64, from, step complex128, gain float64) {
-	const fractionBits = 24
-	const onePx = 1 << fractionBits
 	if r.Channels != 1 || min(r.W, r.H) < 2 {
 		for i := range out {
 			out[i] = gain * r.At(real(from)+float64(i)*real(step), imag(from)+float64(i)*imag(step))
@@ -42,9 +46,15 @@ func (r *Raster) Profile(out []float64, from, step complex128, gain float64) {
 	lastX := (pitch-1)*onePx - 1
 	lastY := int64(r.H-1)*onePx - 1
 	gain /= onePx * onePx
+	isInside := func(x, y int64) bool { return x|y|(lastX-x)|(lastY-y) >= 0 }
+	last := int64(len(out) - 1)
+	if (dx == 0 || dy == 0) && max(dx+dy, -dx-dy) == onePx && isInside(x, y) && isInside(x+last*dx, y+last*dy) {
+		r.profileAlongAxis(out, x, y, dx, dy, gain)
+		return
+	}
 	for i := range out {
 		u, v := x, y
-		if u|v|(lastX-u)|(lastY-v) < 0 { // The point lies outside the image.
+		if !isInside(u, v) {
 			u = min(max(u, 0), lastX)
 			v = min(max(v, 0), lastY)
 		}
@@ -54,6 +64,35 @@ func (r *Raster) Profile(out []float64, from, step complex128, gain float64) {
 		out[i] = gain * float64(mix(upper, lower, v))
 		x += dx
 		y += dy
+	}
+}
+
+// profileAlongAxis gives Profile's values for a line within a grey image that advances by whole pixels along a row or a
+// column. All its points have the same weights, and each shares two pixels with the point before.
+func (r *Raster) profileAlongAxis(out []float64, x, y, dx, dy int64, gain float64) {
+	at := int(y>>fractionBits)*r.W + int(x>>fractionBits)
+	ahead, beside := 1, r.W
+	along, across := x&(onePx-1), y&(onePx-1)
+	if dx == 0 {
+		ahead, beside = beside, ahead
+		along, across = across, along
+	}
+	if dx+dy < 0 {
+		at += ahead
+		ahead = -ahead
+		along = onePx - along
+	}
+	pixels := r.Pix
+	blend := func(at int) int64 {
+		near := int64(pixels[at])
+		return near<<fractionBits + (int64(pixels[at+beside])-near)*across
+	}
+	previous := blend(at)
+	for i := range out {
+		at += ahead
+		next := blend(at)
+		out[i] = gain * float64(previous<<fractionBits+(next-previous)*along)
+		previous = next
 	}
 }
 

@@ -18,10 +18,14 @@ const (
 )
 
 // Run searches for each edge with a row of calipers, and measures the dimension that the edges define.
-func (g *checker) Run(crop inspection.Crop) (any, error) { return g.run(crop) }
+func (g *checker) Run(crop inspection.Crop) (any, error) { return g.scan(crop, true) }
 
-func (g *checker) run(crop inspection.Crop) (measurement, error) {
+// run is Run for a proposal.
+func (g *checker) run(crop inspection.Crop) (measurement, error) { return g.scan(crop, false) }
+
+func (g *checker) scan(crop inspection.Crop, isInspecting bool) (measurement, error) {
 	tool, m, err := g.begin(crop)
+	tool.isInspecting = isInspecting
 	if err != nil || m.refusal != nil {
 		return m, err
 	}

@@ -77,7 +77,7 @@ func (f feature) chart(c consensus) []inspection.Mark {
 		shown = typical.by
 		grey.Label = fmt.Sprintf("%.1f", typical.offset)
 	}
-	for i, y := range shown.contrast {
+	for i, y := range newEdgeFilter(shown.smoothingPx).contrastOf(shown.grey, 0) {
 		if !f.hasPolarityOf(peak{rises: y > 0}) {
 			y = 0
 		}
@@ -264,7 +264,7 @@ func (g *checker) tune(ctx context.Context, f feature, tool *scanner, good inspe
 					return f, err
 				}
 				for side, r := range rakes {
-					rakes[side] = r.smoothed(turned.smoothingPx)
+					rakes[side] = r.smoothed(turned.smoothingPx, leastContrast)
 				}
 				for _, c := range turned.candidates(tool, rakes, thresholdsFor) {
 					if c.score *= g.suitability(c) * c.preference(f, isBackwards); c.score > best.score {

@@ -17,13 +17,12 @@ import (
 // margin is the number of samples at each end of a caliper in which no edge counts.
 const margin = 2
 
-// projection is what one caliper sees. Its slices have one sample for each pixel along the scan.
+// projection is what one caliper sees. It has one grey level for each pixel along the scan.
 type projection struct {
 	scan
 	grey        []float64 // grey is the mean across the caliper's width.
-	contrast    []float64 // contrast is the smoothed derivative of grey, scaled so that a sharp step gives its height.
 	peaks       []peak    // peaks lists the edges of both polarities, in scan order.
-	smoothingPx float64   // smoothingPx is the standard deviation of the filter that gave contrast.
+	smoothingPx float64   // smoothingPx is the standard deviation of the filter that found the peaks.
 }
 
 // peak is an edge within a projection.
@@ -101,7 +100,7 @@ func (f feature) readRake(tool *scanner, region inspection.Region) (rake, error)
 	if len(r.calipers) < fewestCalipers-2 {
 		return r, refusef(causeRegionTooSmall, "the region or ring has no room for calipers: draw it larger")
 	}
-	return r.smoothed(cmp.Or(f.smoothingPx, defaultSmoothingPx)), nil
+	return r.smoothed(cmp.Or(f.smoothingPx, defaultSmoothingPx), f.weakestEdge(tool)), nil
 }
 
 // project returns the grey levels along s, one for each pixel. Each is the mean across the given number of adjacent
@@ -109,12 +108,15 @@ func (f feature) readRake(tool *scanner, region inspection.Region) (rake, error)
 func (f feature) project(tool *scanner, s scan, lines int, buffer []float64) []float64 {
 	n := int(s.to-s.from) + 1
 	mean := slices.Grow(buffer[:0], n)[:n]
-	clear(mean)
 	tool.row = slices.Grow(tool.row[:0], n)[:n]
-	for i := range lines {
-		l := f.beside(s, float64(i)-float64(lines-1)/2)
-		f.channel.profile(&tool.frame, tool.row, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
-		for k, grey := range tool.row {
+	read := func(line int, into []float64) {
+		l := f.beside(s, float64(line)-float64(lines-1)/2)
+		f.channel.profile(&tool.frame, into, tool.toFrame(l.at(l.from)), tool.turn*l.direction, 1/float64(lines))
+	}
+	read(0, mean)
+	for line := 1; line < lines; line++ {
+		read(line, tool.row)
+		for k, grey := range tool.row[:len(mean)] {
 			mean[k] += grey
 		}
 	}
@@ -132,69 +134,30 @@ func (f feature) beside(s scan, px float64) scan {
 	return s
 }
 
-// smoothed returns a copy of the rake whose edges were found with the derivative of a Gaussian of the given width.
-func (r rake) smoothed(sigma float64) rake {
-	weights := make([]float64, int(3*sigma)+2)
-	sum := 0.0
-	for k := range weights {
-		weights[k] = float64(k) * math.Exp(-float64(k*k)/(2*sigma*sigma))
-		sum += weights[k]
-	}
-	reach := len(weights) - 1
-	var padded []float64
+// smoothed returns a copy of the rake whose edges were found with the derivative of a Gaussian of the given width. It
+// has only the edges whose contrast reaches `least`.
+func (r rake) smoothed(sigma, least float64) rake {
+	filter := newEdgeFilter(sigma)
 	r.calipers = slices.Clone(r.calipers)
 	for n := range r.calipers {
 		p := &r.calipers[n]
 		p.smoothingPx = sigma
-		p.contrast = make([]float64, len(p.grey))
-		// Repeat the first and the last sample, so that the inner loop needs no bounds.
-		padded = padded[:0]
-		for i := -reach; i < len(p.grey)+reach; i++ {
-			padded = append(padded, p.grey[min(max(i, 0), len(p.grey)-1)])
-		}
-		for k, weight := range weights[1:] {
-			ahead := padded[reach+k+1:][:len(p.contrast)]
-			behind := padded[reach-k-1:][:len(p.contrast)]
-			for i := range p.contrast {
-				p.contrast[i] += weight * (ahead[i] - behind[i])
-			}
-		}
-		for i := range p.contrast {
-			p.contrast[i] /= sum
-		}
-		p.peaks = peaksOf(p.contrast)
+		p.peaks = filter.peaksOf(p.grey, least)
 	}
 	return r
-}
-
-// peaksOf returns the extremes of a contrast curve. A parabola through three samples gives the subpixel position.
-func peaksOf(contrast []float64) (peaks []peak) {
-	// The curve must fall to this fraction of a peak on both sides, before it rises above the peak or the scan ends. So
-	// noise does not split a blurred edge, and an edge that is cut off does not count.
-	const prominence = 0.75
-	fallsOff := func(top, stride int) bool {
-		for i := top + stride; i >= 0 && i < len(contrast); i += stride {
-			if share := contrast[i] / contrast[top]; share > 1 || share == 1 && stride < 0 {
-				return false
-			} else if share < prominence {
-				return true
-			}
-		}
-		return false
-	}
-	for i := margin; i < len(contrast)-margin; i++ {
-		if top := contrast[i]; math.Abs(top) >= leastContrast && fallsOff(i, 1) && fallsOff(i, -1) {
-			before := contrast[i-1]
-			after := contrast[i+1]
-			peaks = append(peaks, peak{float64(i) + (before-after)/(2*(before-2*top+after)), math.Abs(top), top > 0})
-		}
-	}
-	return peaks
 }
 
 func (f feature) hasPolarityOf(k peak) bool { return f.anyPolarity || k.rises == f.bright }
 
 func (f feature) threshold() float64 { return cmp.Or(f.minContrast, defaultContrast) }
+
+// weakestEdge returns the least contrast of the edges that a caliper must list.
+func (f feature) weakestEdge(tool *scanner) float64 {
+	if tool.isInspecting {
+		return max(f.threshold(), leastContrast)
+	}
+	return leastContrast
+}
 
 func (f feature) requiredAgreement() float64 {
 	if f.isContour && !f.isTraced {

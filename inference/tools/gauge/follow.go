@@ -38,7 +38,7 @@ func (f feature) follow(tool *scanner, area inspection.Area, c consensus, e edge
 			}
 		}
 		scans = nil
-		for i, p := range narrow.smoothed(smoothingPx).calipers {
+		for i, p := range narrow.smoothed(smoothingPx, f.weakestEdge(tool)).calipers {
 			if k, found := f.sameEdge(p.peaks, e.seen.crossing(p.scan)-p.from, look); found {
 				e.found = append(e.found, p.at(p.from+k.offset))
 			} else if look.isEven {

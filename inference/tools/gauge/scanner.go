@@ -26,6 +26,8 @@ type scanner struct {
 	cell point
 	// lens corrects points for lens distortion. It is nil if no calibration is used.
 	lens *inspection.Calibration
+	// isInspecting is false for a proposal, which also looks at the edges that are too weak to be picked.
+	isInspecting bool
 
 	row []float64 // row is a buffer for one line of pixels.
 }
