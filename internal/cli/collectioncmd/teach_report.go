@@ -83,7 +83,7 @@ func printMultiscale(out io.Writer, hasGrade bool, cost *assayv1.MultiscaleCost)
 			"To try it, teach again with --grade multiscale.")
 	}
 	partTime := cost.GetPartTime().AsDuration().Seconds()
-	fmt.Fprintf(out, "The grade multiscale needs %.2g s for a part, where the grade fine needs %.2g s. "+
+	fmt.Fprintf(out, "The grade multiscale needs about %.2g s for a part, and the grade fine about %.2g s. "+
 		"The reduced images of passed parts take about %.1f times the storage.\n",
 		partTime, cost.GetFinePartTime().AsDuration().Seconds(), cost.GetImageFactor())
 	if allowed := cost.GetTooSlowFor(); allowed != nil {

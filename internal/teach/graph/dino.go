@@ -48,6 +48,12 @@ type DINO struct {
 	int8Layers func() []int8Layer
 }
 
+// Multiplications returns how many multiplications the layers need for an image with the given number of patches.
+func (d *DINO) Multiplications(patches int) float64 {
+	const matrices = 12 // A layer has four square matrices for its attention, and two that are four times as large.
+	return dinoLayers * float64(patches) * float64(d.width) * float64(matrices*d.width+2*patches)
+}
+
 // DINOShapes returns the name and shape of each weight tensor that NewDINO needs. For DINOv2-small, width is 384 and
 // grid is 37.
 func DINOShapes(width, grid int) map[string][]int {

@@ -49,7 +49,8 @@ type Choice struct {
 
 // MultiscaleCost says what the grade multiscale costs, compared with the grade fine.
 type MultiscaleCost struct {
-	PartTime, FinePartTime time.Duration // Both are measured as Choice.PartTime is.
+	// The time of the model's own grade is its Choice.PartTime. The other time is estimated from that.
+	PartTime, FinePartTime time.Duration
 	// ImageFactor is the ratio of the two inputs' pixels, and thus about that of the reduced images' sizes.
 	ImageFactor float64
 	// TooSlowFor is the time that the line allows for a part, if the grade needs more than half of it. Otherwise it is 0.
@@ -98,34 +99,35 @@ func (r Request) choose(plan planner) (*Model, error) {
 
 // multiscaleCost returns Choice.Multiscale for the model m that choose has returned. The grade multiscale is never
 // chosen by default. It is suggested if the stated cycle time and the images' size allow it (ADR 0100).
-func (r Request) multiscaleCost(m *Model, plan planner) (cost *MultiscaleCost, err error) {
+//
+// The two grades' times are taken to be in the ratio of their `work`, because timing the other grade as well would
+// prolong a teaching from 20 images by a seventh.
+func (r Request) multiscaleCost(
+	m *Model, untrained func(grade graph.Grade, side int) *Model, work func(*Model) float64,
+) *MultiscaleCost {
 	isLarge := len(m.Frames) > 0 && m.Frames[0].Width*m.Frames[0].Height >= minMultiscalePixels
-	// The grade multiscale is several times slower than the grade fine, so a short cycle time needs no measurement.
 	// With memory banks for each cell, a model of that grade could exceed the size limit of a version.
-	maySuggest := m.Grade == graph.Fine && isLarge && r.CycleTime >= 4*m.Choice.PartTime && len(r.Cells) == 0
+	maySuggest := m.Grade == graph.Fine && isLarge && r.CycleTime > 0 && len(r.Cells) == 0
 	if m.Choice.PartTime == 0 || m.Grade != graph.Multiscale && !maySuggest {
-		return nil, nil //nolint:nilnil // most models have no such cost
+		return nil
 	}
 	r.Side = 0
 	otherGrade := map[graph.Grade]graph.Grade{graph.Fine: graph.Multiscale, graph.Multiscale: graph.Fine}[m.Grade]
-	other, runTime, err := plan(otherGrade, r.sideFor(otherGrade))
-	if err != nil {
-		return nil, err
-	}
-	other.Choice = r.timed(Choice{}, runTime)
+	other := untrained(otherGrade, r.sideFor(otherGrade))
+	other.Choice.PartTime = time.Duration(float64(m.Choice.PartTime) * work(other) / work(m))
 	fine, multiscale := m, other
 	if !maySuggest {
 		fine, multiscale = other, m
 	}
-	cost = &MultiscaleCost{
+	cost := &MultiscaleCost{
 		FinePartTime: fine.Choice.PartTime,
 		ImageFactor:  float64(multiscale.Size.Width*multiscale.Size.Height) / float64(fine.Size.Width*fine.Size.Height),
 	}
 	r.setMultiscaleTime(cost, multiscale.Choice.PartTime)
 	if maySuggest && cost.TooSlowFor > 0 {
-		return nil, nil //nolint:nilnil // as above
+		return nil
 	}
-	return cost, nil
+	return cost
 }
 
 // setMultiscaleTime sets cost.PartTime, and notes whether that is too slow for the line.

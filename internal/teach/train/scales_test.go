@@ -147,7 +147,13 @@ func TestMultiscaleIsSuggestedButNeverChosen(t *testing.T) {
 	} {
 		c.req.Backbone = []byte("backbone")
 		m := must(c.req.choose(planFor(c.pixels)))
-		got := must(c.req.multiscaleCost(m, planFor(c.pixels)))
+		untrained := func(grade graph.Grade, side int) *Model {
+			other, _, _ := planFor(c.pixels)(grade, side)
+			return other
+		}
+		got := c.req.multiscaleCost(m, untrained, func(m *Model) float64 {
+			return map[graph.Grade]float64{graph.Fine: 1, graph.Multiscale: 5}[m.Grade]
+		})
 		if !reflect.DeepEqual(got, c.want) || m.Grade != cmp.Or(c.req.Grade, graph.Fine) {
 			t.Errorf("%s: got the grade %s and %+v, want %+v", name, m.Grade, got, c.want)
 		}

@@ -20,7 +20,7 @@ const timedRuns = 3
 // runTime estimates a model's time per image on one core, as the shortest run of an untrained model of the same size.
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
-func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns, runs int) (time.Duration, error) {
+func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns int) (time.Duration, error) {
 	var scorers []graph.Scorer
 	for _, scale := range e.Scales() {
 		s := graph.Scorer{Threshold: 1}
@@ -43,13 +43,26 @@ func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns, run
 	defer func() { _ = loaded.Close() }()
 	black := make([]byte, 3*e.Size.Width*e.Size.Height)
 	shortest := time.Duration(math.MaxInt64)
-	for range runs {
+	for range timedRuns {
 		shortest = min(shortest, cpuTime(func() { _, err = loaded.Run(black, nil) }))
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return 0, err
 		}
 	}
 	return shortest, nil
+}
+
+// multiplications returns about how many multiplications a model of the grade fine or multiscale needs for an image,
+// in its backbone and in the search of its memory banks.
+func multiplications(e graph.Extractor, turns int) (sum float64) {
+	for _, scale := range e.Scales() {
+		patches := scale.Size.Patches()
+		sum += e.DINO.Multiplications(patches)
+		for _, width := range pick(e.Widths(), e.BankMaps()) {
+			sum += float64(patches) * float64(bankSize(scale.Size, turns, 1)*width)
+		}
+	}
+	return sum
 }
 
 // threadTime returns the CPU time used by the calling thread. If that is unavailable, it returns the wall-clock time.

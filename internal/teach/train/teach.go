@@ -207,26 +207,28 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	timeOf := func(m *Model, inInt8 bool) (time.Duration, error) {
 		e := graph.Extractor{Size: m.Size, DINO: backbones[m.Grade], Int8: inInt8}
 		e.Colour = m.Colour == models.ColourCompared
-		if m.Grade == graph.Multiscale && req.Grade != graph.Multiscale {
-			return runTime(ctx, rt, e, req.Turns, 1) // The runs are long, and their time serves only a suggestion.
-		}
-		return runTime(ctx, rt, e, req.Turns, timedRuns)
+		return runTime(ctx, rt, e, req.Turns)
+	}
+	untrained := func(grade graph.Grade, side int) *Model {
+		m := &Model{Grade: grade, Colour: req.Colour, cells: req.Cells}
+		m.chooseInput(survey, side)
+		return m
 	}
 	plan := func(grade graph.Grade, side int) (*Model, time.Duration, error) {
-		m := &Model{Grade: grade, Colour: req.Colour, cells: req.Cells}
-		if m.chooseInput(survey, side); !isTimed || len(m.Frames) == 0 {
+		m := untrained(grade, side)
+		if !isTimed || len(m.Frames) == 0 {
 			return m, 0, nil
 		}
 		took, err := timeOf(m, true)
 		return m, took, err
 	}
 	m, err := req.choose(plan)
-	if err == nil {
-		m.Choice.Multiscale, err = req.multiscaleCost(m, plan)
-	}
 	if err != nil {
 		return nil, err
 	}
+	m.Choice.Multiscale = req.multiscaleCost(m, untrained, func(m *Model) float64 {
+		return multiplications(graph.Extractor{Size: m.Size, DINO: dino}, req.Turns)
+	})
 	if err := m.train(ctx, rt, cfg.Cache, req, backbones[m.Grade]); err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ export const en = {
     option: 'Multiscale: much slower, finds more small defects',
     suggested: 'Your cycle time allows the grade Multiscale, which finds more small defects.',
     cost: (seconds: number, fineSeconds: number, storage: number) =>
-      `It needs ${seconds} s for a part, where the grade Fine needs ${fineSeconds} s. ` +
+      `It needs about ${seconds} s for a part, and the grade Fine about ${fineSeconds} s. ` +
       `The reduced images of passed parts take about ${storage} times the storage.`,
     chosen: 'The model has the grade Multiscale.',
     tooSlow: (seconds: number) =>

@@ -26,7 +26,7 @@ export const zh: typeof en = {
     option: '多尺度：慢得多，能检出更多小缺陷',
     suggested: '当前节拍允许使用“多尺度”等级，它能检出更多小缺陷。',
     cost: (seconds, fineSeconds, storage) =>
-      `每个工件需要 ${seconds} 秒，而“精细”等级需要 ${fineSeconds} 秒。` +
+      `每个工件约需 ${seconds} 秒，而“精细”等级约需 ${fineSeconds} 秒。` +
       `合格工件的缩减图像约占用 ${storage} 倍的存储空间。`,
     chosen: '模型等级为“多尺度”。',
     tooSlow: (seconds) =>
