@@ -110,7 +110,15 @@ func (a *arena) startNode(ctx context.Context, c Config, name, program string) e
 	if name == ourColumn {
 		config.profiles = c.Profiles
 	}
-	child, err := c.start(ctx, config)
+	var child *nodeProcess
+	var err error
+	options := a.work.options()
+	if name == ourColumn && c.OpenVINO != "" {
+		child, err = c.startOptimised(ctx, config, a.work)
+		options.Check = a.work.check.isCorrectInInt8
+	} else {
+		child, err = startNodeProcess(ctx, config)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -119,7 +127,7 @@ func (a *arena) startNode(ctx context.Context, c Config, name, program string) e
 		child.Stop()
 		return err
 	}
-	node := &nodeTarget{child, cameras, a.work.options()}
+	node := &nodeTarget{child, cameras, options}
 	a.servers = append(a.servers, &server{target: node, name: name, node: node})
 	return nil
 }

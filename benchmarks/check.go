@@ -35,6 +35,15 @@ func (c checker) isCorrect(img int, a *assayv1.Answer) bool {
 	return false
 }
 
+// isCorrectInInt8 is like isCorrect for an int8 variant of the model, whose scores may differ as much as another server's.
+func (c checker) isCorrectInInt8(img int, a *assayv1.Answer) bool {
+	var found []inspection.Candidate
+	for _, d := range proto.ToJudgement(a.GetJudgement()).Defects {
+		found = append(found, inspection.Candidate{Class: d.Class, Score: d.Score, Box: d.Box})
+	}
+	return reference{found: c, reportAt: reportAt, detects: true}.accepts(img%len(c[0]), found)
+}
+
 func agrees(j inspection.Judgement, expected []inspection.Candidate) bool {
 	taken := make([]bool, len(expected))
 	fails := false

@@ -85,7 +85,7 @@ func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, gra
 	}
 	quantized := proof.Int8
 	quantized.Name = optimisedVariant
-	if files[quantized.File], quantized.Golden, err = w.quantize(ctx, rt); err != nil {
+	if files[quantized.File], quantized.Golden, err = quantizeModel(ctx, rt, w.floatModels, w.model, w.frames); err != nil {
 		return err
 	}
 	files[quantized.Golden.Images[0].Image] = w.frames[0].Image.Data.Bytes()
@@ -114,16 +114,19 @@ func (w *peerWorkload) drawOwnFrames() (err error) {
 	return err
 }
 
-// quantize returns the int8 graph of the float model, and a golden set with the float graph's answer for the first frame.
-func (w *peerWorkload) quantize(
+// quantizeModel returns the int8 graph of a float model in dir, and a golden set with the float graph's answer for the
+// first frame. The caller must add that frame's file.
+func quantizeModel(
 	ctx context.Context,
 	rt inference.Runtime,
+	dir, name string,
+	frames []inspection.Frame,
 ) (graph []byte, set models.Golden, err error) {
-	float, err := raw.Open(w.floatModels, w.model)
+	float, err := raw.Open(dir, name)
 	if err != nil {
 		return nil, set, err
 	}
-	samples, found, err := float.Expected(w.frames, nil)
+	samples, found, err := float.Expected(frames, nil)
 	if err != nil {
 		return nil, set, err
 	}
@@ -136,11 +139,11 @@ func (w *peerWorkload) quantize(
 			set.Images[0].Expect = append(set.Images[0].Expect, expected)
 		}
 	}
-	repo, err := models.Open(models.Dir(w.floatModels))
+	repo, err := models.Open(models.Dir(dir))
 	if err != nil {
 		return nil, set, err
 	}
-	m, err := repo.Get(w.model, "")
+	m, err := repo.Get(name, "")
 	if err != nil {
 		return nil, set, err
 	}

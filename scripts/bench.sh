@@ -8,7 +8,7 @@
 #   BENCH_ROUNDS=16  BENCH_TURN=2s   rounds of a scenario, length of one turn
 #   BENCH_PAIRS=7  BENCH_UNIT=5s     pairs of any other figure, length of one run
 #   BENCH_VARIANTS=PROGRAM,PROGRAM   further assayd that take turns in the rounds
-#   BENCH_OPENVINO=1                 our nodes run their models in OpenVINO, in float32
+#   BENCH_OPENVINO=1                 our nodes run their models in OpenVINO; in the deadline cases, an int8 variant
 #   BENCH_OUT=DIR                    where the results go; default: build/bench
 #   BENCH_NAME=deadlines             ends the names of its files
 #   BENCH_PROFILES=DIR               CPU profiles of the node, for `go tool pprof`; they cost it some speed
