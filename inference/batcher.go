@@ -60,6 +60,7 @@ type TaskOptions struct {
 	Following int
 	// Continues is true if the frame queues its next step as soon as this task has run.
 	Continues bool
+	SavesCPU  bool // see schedule.Sample
 	// Standing summarises how often the frame's line and camera have recently missed deadlines. An overloaded node uses
 	// it to treat the cameras of a line fairly.
 	Standing schedule.Standing
@@ -281,6 +282,7 @@ func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sampl
 		Bytes:     o.Bytes,
 		Following: o.Following,
 		Continues: o.Continues,
+		SavesCPU:  o.SavesCPU,
 		Standing:  o.Standing,
 	}
 }

@@ -264,6 +264,7 @@ func taskOptionsOf(job *inspection.Job) TaskOptions {
 		Deadline: job.Deadline,
 		Source:   source,
 		Bytes:    job.Frame.Image.Data.Len(),
+		SavesCPU: job.Recipe.Belt != nil, // No ejector waits for a belt's verdicts.
 	}
 	if job.Priority == inspection.PriorityLine {
 		opts.Line = job.Frame.Key.Line

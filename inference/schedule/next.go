@@ -58,6 +58,9 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	if !yields || t >= q.history.runningUntil {
 		d.Parallelism = l.estimate.parallelism(first.due-t-first.fill, t)
 	}
+	if first.SavesCPU && d.Parallelism == ParallelIfAlone {
+		d.Parallelism = Serial
+	}
 	if r.guest && d.Parallelism != Serial {
 		if executors, _ := q.reserved(w.duration, now); executors > 0 {
 			d.Parallelism = Serial // A run on all threads would take the executors that this node's own lines need.

@@ -83,6 +83,23 @@ func TestAllThreadsOnlyWhileCalmOrRequired(t *testing.T) {
 	expect("crowded", 9*ms, schedule.ParallelRequired)
 }
 
+func TestASampleThatSavesCPUUsesAllThreadsOnlyIfItMust(t *testing.T) {
+	for budget, want := range map[time.Duration]schedule.Parallelism{
+		50 * ms: schedule.Serial,
+		9 * ms:  schedule.ParallelRequired,
+	} {
+		q := tenMilliseconds(t, 2)
+		q.ObserveParallel(0, 6*ms, epoch)
+		now := epoch.Add(time.Second)
+		if err := q.Add(&sample{SavesCPU: true, Arrival: now, Deadline: now.Add(budget)}, now); err != nil {
+			t.Fatal(err)
+		}
+		if d := q.Next(0, now); len(d.Batch) != 1 || d.Parallelism != want {
+			t.Errorf("a budget of %v: got %d samples with the parallelism %v, want %v", budget, len(d.Batch), d.Parallelism, want)
+		}
+	}
+}
+
 // If a camera's deadline is shorter than the model's run time, all its frames are refused. Those refusals must not make
 // the node count as overloaded.
 func TestHopelessFramesDoNotCount(t *testing.T) {

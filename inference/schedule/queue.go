@@ -38,6 +38,9 @@ type Sample[K comparable, V any] struct {
 	Following int
 	// Continues is true if the frame's next step is queued as soon as this sample has run.
 	Continues bool
+	// SavesCPU is true if CPU time matters more than latency. A run on all threads is quicker but takes more CPU time,
+	// so such a sample gets one only if it would otherwise be late.
+	SavesCPU bool
 	// Standing says how often the line, and this sample's camera, have recently missed deadlines. It is set only if the
 	// sample is a whole frame that runs on a CPU.
 	Standing Standing

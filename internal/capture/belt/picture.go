@@ -21,6 +21,8 @@ const (
 	partMargin = 0.1
 	// maxTaps limits the pixels along each axis that are averaged for one pixel of a small frame.
 	maxTaps = 3
+	// reciprocalBits is the precision of the fixed-point number by which a sum of taps becomes their mean.
+	reciprocalBits = 20
 )
 
 // Picture is a decoded frame. It may share its pixels with the frame's image, so do not use it after that image has been
@@ -154,6 +156,15 @@ type taps struct {
 
 func (t taps) len() int { return len(t.at) / t.each }
 
+// halved returns the taps for half as many pixels, rounded up. Each new pixel has the middle taps of two old ones.
+func (t taps) halved() taps {
+	half := taps{each: 2}
+	for i := 0; i < t.len(); i += 2 {
+		half.at = append(half.at, t.at[i*t.each+t.each/2], t.at[min(i+1, t.len()-1)*t.each+t.each/2])
+	}
+	return half
+}
+
 // shrinkingTaps spreads the taps evenly over `length` pixels of the frame, which approximates a box filter.
 func shrinkingTaps(from, length, to int) taps {
 	t := taps{each: min((length+to-1)/to, maxTaps)}
@@ -182,10 +193,11 @@ func (p *Picture) resample(xs, ys taps) image.Image {
 		p.planes[0].resample(xs, ys, out.Pix, 1)
 		return out
 	case len(p.planes) == 3 && isYCbCr:
-		out := image.NewYCbCr(bounds, image.YCbCrSubsampleRatio444)
-		for i, pix := range [...][]byte{out.Y, out.Cb, out.Cr} {
-			p.planes[i].resample(xs, ys, pix, 1)
-		}
+		// The JPEG encoder keeps one colour for 2 x 2 pixels anyway.
+		out := image.NewYCbCr(bounds, image.YCbCrSubsampleRatio420)
+		p.planes[0].resample(xs, ys, out.Y, 1)
+		p.planes[1].resample(xs.halved(), ys.halved(), out.Cb, 1)
+		p.planes[2].resample(xs.halved(), ys.halved(), out.Cr, 1)
 		return out
 	}
 	out := image.NewRGBA(bounds)
@@ -205,20 +217,27 @@ func (c plane) resample(xs, ys taps, out []byte, step int) {
 	for i, x := range xs.at {
 		offsets[i] = x >> c.halveX * c.step
 	}
-	sums := make([]uint16, xs.len())
-	count := uint16(xs.each * ys.each)
+	columns := make([]uint16, len(offsets)) // Each entry is the sum of one tap's samples in the rows of a new pixel.
+	// A product is faster than a division, and is exact for so few taps.
+	count := uint32(xs.each * ys.each)
+	reciprocal := (1<<reciprocalBits + count - 1) / count
 	for y := range ys.len() {
-		clear(sums)
+		clear(columns)
 		for _, from := range ys.at[y*ys.each:][:ys.each] {
 			row := c.pix[from>>c.halveY*c.stride:]
-			for x := range sums {
-				for _, offset := range offsets[x*xs.each:][:xs.each] {
-					sums[x] += uint16(row[offset])
-				}
+			for i, offset := range offsets {
+				columns[i] += uint16(row[offset])
 			}
 		}
-		for x, sum := range sums {
-			out[(y*len(sums)+x)*step] = uint8((sum + count/2) / count)
+		at := y * xs.len() * step
+		sum, left := count/2, xs.each
+		for _, column := range columns {
+			sum += uint32(column)
+			if left--; left == 0 {
+				out[at] = uint8(sum * reciprocal >> reciprocalBits)
+				at += step
+				sum, left = count/2, xs.each
+			}
 		}
 	}
 }

@@ -1,12 +1,36 @@
 package belt
 
 import (
+	"image"
+	"math"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
+
+func TestShrinkingKeepsEachColourInItsPlace(t *testing.T) {
+	frame := image.NewYCbCr(image.Rect(0, 0, 255, 129), image.YCbCrSubsampleRatio420)
+	for y := range frame.Rect.Dy() {
+		for x := range frame.Rect.Dx() {
+			frame.Y[frame.YOffset(x, y)] = uint8(255 - x)
+			frame.Cb[frame.COffset(x, y)] = uint8(x)
+			frame.Cr[frame.COffset(x, y)] = uint8(y)
+		}
+	}
+	p := &Picture{view: frame, planes: planesOf(inspection.Image{}, frame)}
+	small := p.resample(shrinkingTaps(0, 255, 85), shrinkingTaps(0, 129, 43)).(*image.YCbCr)
+	for y := range 43 {
+		for x := range 85 {
+			// A colour is shared by 2 x 2 new pixels, and by 2 x 2 old ones.
+			got := small.YCbCrAt(x, y)
+			if int(got.Y) != 254-3*x || math.Abs(float64(int(got.Cb)-3*x-1)) > 3 || math.Abs(float64(int(got.Cr)-3*y-1)) > 3 {
+				t.Fatalf("got %v at %d, %d, want about {%d %d %d}", got, x, y, 254-3*x, 3*x+1, 3*y+1)
+			}
+		}
+	}
+}
 
 func TestWindowNamesTheNeighboursThatTouchItsPart(t *testing.T) {
 	b := testBelt(inspection.BeltRight)
