@@ -13,18 +13,15 @@ import { unbrokenShift } from './support/shift.ts'
 import { measureScreen } from './support/size.ts'
 import { filesIn, submit } from './support/teaching.ts'
 
-/** Version 0.5.0 (commit f8e4c8221), measured with the same images and the same counting, but by its own steps. */
-const before = {
-  controls: { 'new product': 29, editor: 43, review: 45, line: 44 },
-  words: { 'new product': 203, editor: 138, review: 187, line: 339 },
-  clicks: { surface: 8, level: 12, classifier: 12 },
-}
+const screens = ['new product', 'editor', 'review', 'line'] as const
+/** The most clicks that each job may take. */
+const jobs = { surface: 9, level: 13, classifier: 13 }
+/** The most that each sum may be. */
+const bars = { controls: 87, words: 520, clicks: 25 }
 const sum = (counts: Record<string, number>) => Object.values(counts).reduce((a, b) => a + b, 0)
-/** The most that each sum may be. Version 0.6.0 had 82 controls, and five more are allowed. */
-const bars = { controls: 87, words: 0.6 * sum(before.words), clicks: 0.8 * sum(before.clicks) }
 
 /** The tests fill this in, and the last test reads it. */
-const now: Record<keyof typeof before, Record<string, number>> = {
+const now: Record<keyof typeof bars, Record<string, number>> = {
   controls: {},
   words: {},
   clicks: {},
@@ -36,7 +33,7 @@ test.use({
   nodeSetup: { cameras: true, settings: { 'recipes.dir': '', ...unbrokenShift } },
 })
 
-async function countScreen(review: ReviewPage, screen: keyof typeof before.controls) {
+async function countScreen(review: ReviewPage, screen: (typeof screens)[number]) {
   const { controls, words } = await measureScreen(review.page)
   now.controls[screen] = controls.length
   now.words[screen] = words.length
@@ -46,9 +43,9 @@ async function countScreen(review: ReviewPage, screen: keyof typeof before.contr
 }
 
 /** Ends a job, whose product must be released by now. */
-async function countClicks(node: AssayNode, job: Journey, name: keyof typeof before.clicks) {
+async function countClicks(node: AssayNode, job: Journey, name: keyof typeof jobs) {
   await expect.poll(() => node.get('v1/recipes')).toHaveProperty('recipes.length', 1)
-  now.clicks[name] = await job.endJob(name, before.clicks[name] + 1)
+  now.clicks[name] = await job.endJob(name, jobs[name])
 }
 
 /** The folder names the product, and its first good image becomes the template. */
@@ -164,17 +161,11 @@ test.describe(() => {
 })
 
 test('the sums stay below their bars', () => {
-  const print = (name: string, old: number, present: number) => {
-    const cells = [old, present, (present / old).toFixed(2)].map((it) => String(it).padStart(8))
-    process.stdout.write(`${name.padEnd(24)}${cells.join('')}\n`)
-  }
-  process.stdout.write(`${''.padEnd(24)}   0.5.0     now   share\n`)
   for (const figure of ['controls', 'words', 'clicks'] as const) {
-    for (const [name, old] of Object.entries(before[figure])) {
-      print(`${figure}, ${name}`, old, now[figure][name])
-    }
-    print(`${figure}, sum`, sum(before[figure]), sum(now[figure]))
-    expect.soft(Object.keys(now[figure]), 'measured').toEqual(Object.keys(before[figure]))
-    expect.soft(sum(now[figure]), figure).toBeLessThanOrEqual(bars[figure])
+    const counts = now[figure]
+    process.stdout.write(`${figure}: ${sum(counts)} of ${bars[figure]} ${JSON.stringify(counts)}\n`)
+    const expected = figure === 'clicks' ? Object.keys(jobs) : screens
+    expect.soft(Object.keys(counts), 'measured').toEqual(expected)
+    expect.soft(sum(counts), figure).toBeLessThanOrEqual(bars[figure])
   }
 })

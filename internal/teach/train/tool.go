@@ -13,6 +13,8 @@ import (
 // ForRecipe returns a copy of the training request, adapted to how the recipe uses the model:
 //   - RunsPerPart and Budget come from the recipe. So does ReviewShare, if it was zero.
 //   - If the model inspects regions, MaxSide is about the size of the largest, because upscaling adds no detail.
+//     The window of a belt gets no such limit. On real images of 176 px, the grade standard missed 56 of 200 defects at
+//     that size, and 40 at its default size.
 //   - If a region is divided into a grid of cells, Cells lists the cells.
 func (r Request) ForRecipe(recipe *inspection.Recipe, model string) Request {
 	r.ReviewShare = cmp.Or(r.ReviewShare, recipe.ReviewShare)
