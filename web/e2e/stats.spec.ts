@@ -110,7 +110,7 @@ for (const [name, links] of Object.entries(figureLinks)) {
   test(`${name} links to its images`, async ({ review }) => {
     if (links !== realCounts) await review.button('Details').click()
     await links(review).first().click()
-    const cards = review.button(/^DEMO-\d+$/)
+    const cards = review.button(/^DEMO-\d+ /)
     await expect(cards.locator('img').first()).toBeVisible()
   })
 }
