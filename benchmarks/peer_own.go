@@ -85,7 +85,13 @@ func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, gra
 	}
 	quantized := proof.Int8
 	quantized.Name = optimisedVariant
-	if files[quantized.File], quantized.Golden, err = quantizeModel(ctx, rt, w.floatModels, w.model, w.frames); err != nil {
+	if files[quantized.File], quantized.Golden, err = quantizeModel(
+		ctx,
+		rt,
+		w.floatModels,
+		w.model,
+		w.frames,
+	); err != nil {
 		return err
 	}
 	files[quantized.Golden.Images[0].Image] = w.frames[0].Image.Data.Bytes()

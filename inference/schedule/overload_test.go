@@ -95,7 +95,13 @@ func TestASampleThatSavesCPUUsesAllThreadsOnlyIfItMust(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d := q.Next(0, now); len(d.Batch) != 1 || d.Parallelism != want {
-			t.Errorf("a budget of %v: got %d samples with the parallelism %v, want %v", budget, len(d.Batch), d.Parallelism, want)
+			t.Errorf(
+				"a budget of %v: got %d samples with the parallelism %v, want %v",
+				budget,
+				len(d.Batch),
+				d.Parallelism,
+				want,
+			)
 		}
 	}
 }

@@ -25,7 +25,8 @@ func TestShrinkingKeepsEachColourInItsPlace(t *testing.T) {
 		for x := range 85 {
 			// A colour is shared by 2 x 2 new pixels, and by 2 x 2 old ones.
 			got := small.YCbCrAt(x, y)
-			if int(got.Y) != 254-3*x || math.Abs(float64(int(got.Cb)-3*x-1)) > 3 || math.Abs(float64(int(got.Cr)-3*y-1)) > 3 {
+			if int(got.Y) != 254-3*x || math.Abs(float64(int(got.Cb)-3*x-1)) > 3 ||
+				math.Abs(float64(int(got.Cr)-3*y-1)) > 3 {
 				t.Fatalf("got %v at %d, %d, want about {%d %d %d}", got, x, y, 254-3*x, 3*x+1, 3*y+1)
 			}
 		}

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
