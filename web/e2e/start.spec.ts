@@ -34,7 +34,7 @@ const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 const question = (page: Page) => page.getByRole('heading', { name: 'What do you want to check?' })
 
-for (const { file, steps } of readTutorials()) {
+for (const { file, steps } of readTutorials('docs/tutorial.md')) {
   test.describe(file, () => {
     test.use({ nodeSetup: { settings: plain } })
 

@@ -25,8 +25,8 @@ function readSteps(file: string): Step[] {
 }
 
 /** Today's tutorial, and that of each version whose steps differ, because those must keep working. */
-export function readTutorials(): { file: string; steps: Step[] }[] {
-  const files = ['docs/tutorial.md', ...globSync('test/releases/*/tutorial.txt', { cwd: root })]
+export function readTutorials(today: string): { file: string; steps: Step[] }[] {
+  const files = [today, ...globSync('test/releases/*/tutorial.txt', { cwd: root })]
   const all = files.map((file) => ({ file, steps: readSteps(file) }))
   return all.filter(
     ({ steps }, i) => i === all.findIndex((other) => isDeepStrictEqual(other.steps, steps)),
