@@ -42,7 +42,7 @@ func (f fixture) setUpBelt() {
 func (f fixture) countBiscuits(station string) {
 	videotest.UseDecoder(f.t)
 	dir, mixed := f.filmBiscuits()
-	f.asEve("stream", "--recipe=biscuit", "--line=line-1", "--station="+station,
+	f.asEve("stream", "--addr", f.GRPCAddr(), "--recipe=biscuit", "--line=line-1", "--station="+station,
 		"--video", filepath.Join(dir, biscuits.MixedVideo))
 	recorded := map[int]bool{}
 	for _, r := range f.ListResults(inspection.Query{Station: station}) {
