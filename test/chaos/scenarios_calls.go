@@ -125,7 +125,7 @@ func callsCutOff(p *plant) {
 			if r.status == http.StatusOK {
 				p.must(errors.New("node b answers a call without a lease"))
 			}
-			return bytes.Contains(r.body, []byte("no lease"))
+			return bytes.Contains(r.body, []byte("the image was not inspected"))
 		})
 	}, func() {})
 }
