@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -19,30 +20,39 @@ type inbox struct {
 
 	mu     sync.Mutex
 	passed map[string]bool // whether each part passed, keyed by STATION/SERIAL
-	// runs maps STATION/SERIAL to the number of the part's latest run, so that a delayed result of an earlier run can
-	// be ignored.
-	runs     map[string]int
+	// versions has the version of each entry of passed, so that an older message can be ignored.
+	versions map[string]partVersion
 	repaired string   // the serial of the repaired part
 	alarms   []string // alarms lists the alarm events received, each as "ID state", without duplicates.
 }
 
+// partVersion orders the messages about a part, which can arrive twice or out of order. It is zero if the protocol has
+// no such numbers.
+type partVersion struct {
+	run      int
+	revision uint64
+}
+
+func (v partVersion) before(other partVersion) bool {
+	return cmp.Or(cmp.Compare(v.run, other.run), cmp.Compare(v.revision, other.revision)) < 0
+}
+
 func (l *mesLine) newInbox(name string) *inbox {
 	in := &inbox{
-		name:   name,
-		passed: map[string]bool{},
-		runs:   map[string]int{},
+		name:     name,
+		passed:   map[string]bool{},
+		versions: map[string]partVersion{},
 	}
 	l.inboxes = append(l.inboxes, in)
 	return in
 }
 
-// addPart stores whether a part passed, unless the inbox already has the result of a later run. The argument `run`
-// numbers the part's runs, and is 0 if the protocol has no such number.
-func (in *inbox) addPart(station, serial string, run int, passed bool) {
+// addPart stores whether a part passed, unless the inbox already has a later version of that part.
+func (in *inbox) addPart(station, serial string, version partVersion, passed bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if part := station + "/" + serial; run >= in.runs[part] {
-		in.runs[part] = run
+	if part := station + "/" + serial; !version.before(in.versions[part]) {
+		in.versions[part] = version
 		in.passed[part] = passed
 	}
 }
@@ -106,7 +116,7 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 	fmt.Fprintf(l.Out, "\nThe alarm was %s:\n  %s\n", events[0].GetKind(), events[0].GetMessage())
 	want := &inbox{
 		passed:   map[string]bool{},
-		runs:     map[string]int{},
+		versions: map[string]partVersion{},
 		repaired: mesRepaired,
 	}
 	want.addAlarm(events[0].GetId(), "raised")
@@ -116,7 +126,7 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		for _, station := range []string{hermesStation, plcStation} {
 			// An open finding stops its board at every station, so the earlier station reports that board again.
 			passed := b.failsAt == "" || b.serial == mesRepaired
-			if want.addPart(station, b.serial, 0, passed); !passed {
+			if want.addPart(station, b.serial, partVersion{}, passed); !passed {
 				failed++
 			}
 			if !passed && b.failsAt == station {

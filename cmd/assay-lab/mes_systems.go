@@ -52,7 +52,7 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 		var receiver sync.WaitGroup
 		receiver.Go(func() {
 			stop(deliveries.Receive(ctx, lis, [][]byte{secret}, func(_ string, p *assayv1.Part) error {
-				in.addPart(p.GetStation(), p.GetSerial(), int(p.GetRun()),
+				in.addPart(p.GetStation(), p.GetSerial(), partVersion{int(p.GetRun()), p.GetRevision()},
 					p.GetVerdict() == assayv1.Verdict_VERDICT_PASS)
 				if len(p.GetRepairs()) > 0 {
 					in.addRepair(p.GetSerial())
@@ -84,20 +84,21 @@ func (l *mesLine) addMQTT(ctx context.Context) error {
 	in := l.newInbox("MQTT (mosquitto)")
 	stop, err := mosquitto.Subscribe(ctx, broker.URL(), "assay/demo/+/+", func(topic string, payload []byte) {
 		var m struct {
-			ID      string `json:"ID"`
-			State   string `json:"State"`
-			Station string `json:"Station"`
-			Serial  string `json:"Serial"`
-			Verdict string `json:"Verdict"`
-			Run     int    `json:"Run"`
-			Repairs []any  `json:"Repairs"`
+			ID       string `json:"ID"`
+			State    string `json:"State"`
+			Station  string `json:"Station"`
+			Serial   string `json:"Serial"`
+			Verdict  string `json:"Verdict"`
+			Run      int    `json:"Run"`
+			Revision uint64 `json:"Revision,string"`
+			Repairs  []any  `json:"Repairs"`
 		}
 		// Ignore the error. Invalid JSON leaves m empty, so checkInboxes reports a mismatch later.
 		_ = json.Unmarshal(payload, &m)
 		if strings.HasSuffix(topic, "/alarm") {
 			in.addAlarm(m.ID, strings.ToLower(strings.TrimPrefix(m.State, "ALARM_STATE_")))
 		} else {
-			in.addPart(m.Station, m.Serial, m.Run, m.Verdict == "VERDICT_PASS")
+			in.addPart(m.Station, m.Serial, partVersion{m.Run, m.Revision}, m.Verdict == "VERDICT_PASS")
 		}
 		if len(m.Repairs) > 0 {
 			in.addRepair(m.Serial)
@@ -188,7 +189,8 @@ func (in *inbox) addCFX(data []byte) error {
 		in.addAlarm(m.MessageBody.FaultOccurrenceID, "cleared")
 	}
 	for _, u := range m.MessageBody.InspectedUnits {
-		in.addPart(strings.TrimPrefix(m.Source, "Assay.demo."), u.UnitIdentifier, 0, u.OverallResult == "Passed")
+		station := strings.TrimPrefix(m.Source, "Assay.demo.")
+		in.addPart(station, u.UnitIdentifier, partVersion{}, u.OverallResult == "Passed")
 	}
 	for _, u := range m.MessageBody.RepairedUnits {
 		in.addRepair(u.UnitIdentifier)
@@ -204,7 +206,8 @@ func (l *mesLine) addFiles(context.Context) error {
 		return errors.Join(
 			readRows(folder, "LOT-7*.csv", func(cell func(string) string) {
 				run, _ := strconv.Atoi(cell("run"))
-				in.addPart(cell("station"), cell("serial"), run, cell("verdict") == "PASS")
+				revision, _ := strconv.ParseUint(cell("revision"), 10, 64)
+				in.addPart(cell("station"), cell("serial"), partVersion{run, revision}, cell("verdict") == "PASS")
 				if cell("repaired_by") != "" {
 					in.addRepair(cell("serial"))
 				}
