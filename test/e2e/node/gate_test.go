@@ -83,7 +83,7 @@ func (l gatedLine) add(set, name string, im image.Image) {
 	testutil.NoError(l.t, png.Encode(&file, im))
 	dir := l.t.TempDir()
 	testutil.WriteFile(l.t, filepath.Join(dir, name), file.Bytes())
-	l.MustAssay("testsets", "add", set, dir)
+	l.MustAssay("collection", "add", set, dir)
 }
 
 func TestCodeFaultProvesNoSurfaceDefectAtTheGate(t *testing.T) {
@@ -113,19 +113,19 @@ func TestEngineerCannotShakeOffEvidence(t *testing.T) {
 	l := startGatedLine(t)
 	l.add("cups", "good/clean.png", l.part("PC1", image.Black))
 	l.add("cups", "defect/spot.png", l.part("PC2", image.White))
-	l.run("only an admin", "testsets", "delete", "cups", "--reason", "tidy up")
+	l.run("only an admin", "collection", "delete", "cups", "--reason", "tidy up")
 
 	const successor = "name: mugs\nreplaces: cups\n"
 	l.release("has never had", "name: mugs\nreplaces: cusp\n", seeing)
 	l.release("only an admin", successor, blind, "--override")
 	l.release("is released", successor, seeing)
 	l.run("retired", "recipes", "retire", "cups", "--reason", "replaced")
-	l.run("only an admin", "testsets", "delete", "cups", "--reason", "tidy up")
+	l.run("only an admin", "collection", "delete", "cups", "--reason", "tidy up")
 	l.add("mugs", "good/spot.png", l.part("PC2", image.White))
 	const second = "# based on revision 1\n"
 	l.release("allows 0 escapes, and would pass 1", second+successor, blind)
 	l.release("objections (recipe mugs would no longer replace cups", second+"name: mugs\n", seeing, "--override")
-	testutil.MustAssay(t, "--addr", l.ControlAddr(), "testsets", "delete", "cups", "--reason", "a new fixture")
+	testutil.MustAssay(t, "--addr", l.ControlAddr(), "collection", "delete", "cups", "--reason", "a new fixture")
 }
 
 func TestSuccessorCannotShakeOffAFailedSet(t *testing.T) {
