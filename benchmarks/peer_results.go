@@ -19,6 +19,7 @@ import (
 const (
 	ourColumn       = "ours"
 	keepsNoneColumn = "ours, keeping no passed frame"
+	floatColumn     = "ours with the float graph"
 	bfloat16Column  = "ours with bfloat16 alone"
 	beforeColumn    = "before"
 	mosecColumn     = "mosec"

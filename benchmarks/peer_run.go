@@ -199,6 +199,9 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.work.keepingBar > 0 && r.Python != "" {
 		err = startKeeping(keepsNoneColumn, r.Program, "none")
 	}
+	if r.work.floatModels != "" && err == nil {
+		_, err = r.startNode(ctx, floatColumn, nodeConfig{program: r.Program, models: r.work.floatModels})
+	}
 	if r.work.bfloat16Models != "" && err == nil {
 		_, err = r.startNode(ctx, bfloat16Column, nodeConfig{program: r.Program, models: r.work.bfloat16Models})
 	}
