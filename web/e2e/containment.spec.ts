@@ -95,7 +95,9 @@ test('the alarm of a rollback leads to a containment, which refuses a mistyped s
     .toMatch(new RegExp(`${recipe}\\s.*[1-9]`))
   await node.cli(['recipes', 'restore', recipe, '--reason=false calls'])
   await expect(page.locator('.alarm-bar')).toContainText('passes confirmed defects: 1')
-  await inspectBoards(node, readBoards(node))
+  // Under their old serials, the boards would be duplicates, and no part would follow the rollback.
+  const laterBoards = readBoards(node).map((board) => ({ ...board, serial: `${board.serial}-2` }))
+  await inspectBoards(node, laterBoards)
   await node.waitForImages()
   await node.cli(['recipes', 'restore', recipe, '--to=2', '--reason=defects escape'])
 
