@@ -32,6 +32,10 @@ sha256sum --check --status <<<"$digest  source.tar.gz" ||
   die "$url does not have the SHA-256 $digest that is expected; nothing was installed."
 tar --no-same-owner -xzf source.tar.gz
 
+# The packages ship this library. A newer compiler than the system's own would make it need a newer libstdc++ than a
+# plant's PC has.
+export CC=${CC:-/usr/bin/gcc} CXX=${CXX:-/usr/bin/g++}
+
 # Only the readers of the formats that a recipe can name. The prefix map keeps the build reproducible.
 {
   cmake -S "$name/core" -B build -DCMAKE_BUILD_TYPE=Release -DBUILD_SHARED_LIBS=ON \
