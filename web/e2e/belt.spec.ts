@@ -219,9 +219,19 @@ test('the editor gets the belt, and the windows with their labels and boxes', as
   expect((await node.get<{ yaml: string }>('v1/recipes/mixed/revisions/1')).yaml).toContain(
     'max_speed_px: 300',
   )
-  await node.stream([], { recipe: 'mixed', video: 'belt/good.mjpeg' })
-  const verdicts = (await node.results()).map((it) => it.effective?.verdict)
-  expect(verdicts).toEqual(Array(24).fill('VERDICT_PASS'))
+  const play = async (line: string, status = 0) => {
+    await node.stream([], { recipe: 'mixed', video: 'belt/good.mjpeg', line }, status)
+    return (await node.results(`line=${line}`)).slice(0, 24)
+  }
+  const passes = async (line: string) =>
+    (await play(line)).filter((it) => it.effective?.verdict === 'VERDICT_PASS')
+  expect(await passes('samples')).toHaveLength(24)
+
+  // The count's grey level is from a file, so a real line needs a known part, which is a window here.
+  const [unconfirmed] = await play('line-1', 3)
+  await node.waitForImages()
+  await node.cli(['stations', 'confirm', unconfirmed.id])
+  expect(await passes('line-1')).toHaveLength(24)
 })
 
 test('a belt is taught from a recording, and its camera then sends one record for each part', async ({
