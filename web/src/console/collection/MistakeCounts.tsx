@@ -47,7 +47,8 @@ export function MistakeCounts({ now, before }: Props) {
   ).flatMap((kind) => (now[kind] ? [text.notes[kind](now[kind])] : []))
   return (
     <span className="mistake-counts">
-      <span>{title}</span> {notes.length > 0 && <span className="muted">{text.aside(notes)}</span>}
+      <span>{title}</span>
+      {notes.length > 0 && <span className="muted"> {text.aside(notes)}</span>}
     </span>
   )
 }
