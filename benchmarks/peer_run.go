@@ -24,7 +24,8 @@ type PeersConfig struct {
 	// Unrecorded is the path of an assayd binary that can skip storing results (built with -tags assay_failpoint). It
 	// is benchmarked only if Deadlines is set.
 	Unrecorded string
-	// Before is the path of an assayd built from an earlier commit, used to detect regressions. It may be empty.
+	// Before is the path of an assayd built from an earlier commit, used to detect regressions. Its assay must be in
+	// the same directory. It may be empty.
 	Before string
 	Source string // the repository's root
 	Data   string // Data is the directory of external models, from $INSPECTION_DATA. It may be empty.
@@ -208,7 +209,8 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.Before == "" || err != nil {
 		return err
 	}
-	_, err = r.startNode(ctx, beforeColumn, nodeConfig{program: r.Before, models: r.work.floatModels})
+	config := nodeConfig{program: r.Before, models: r.work.floatModels, recipes: r.work.beforeRecipes}
+	_, err = r.startNode(ctx, beforeColumn, config)
 	return err
 }
 

@@ -135,6 +135,8 @@ type peerWorkload struct {
 	// floatModels is the folder with a plant's own model as it was imported, and bfloat16Models the folder in which that
 	// model has only the variant in bfloat16. Each is empty if there is no such folder.
 	floatModels, bfloat16Models string
+	// beforeRecipes is the folder with the recipe that the earlier commit has taught. It is empty if nothing is taught.
+	beforeRecipes string
 
 	manifest  models.Manifest
 	reference reference
@@ -256,12 +258,24 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	return w.teach(ctx, "--grade=standard", "--align=none", good)
 }
 
-// teach runs `assay teach` on a node of its own, and downloads the product into the workload's folders. The nodes that
-// are measured then start without a collection.
+// teach teaches a product, and downloads it into the workload's folders. The earlier commit may not know all keys of
+// that recipe, so it teaches too, and later runs its own recipe with our model.
 func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
+	if before := w.config.Before; before != "" {
+		w.beforeRecipes = filepath.Join(w.dir, "before-recipes")
+		cli := filepath.Join(filepath.Dir(before), "assay")
+		if err := w.teachWith(ctx, before, cli, w.beforeRecipes, filepath.Join(w.dir, "before-models"), args); err != nil {
+			return fmt.Errorf("the earlier commit: %w", err)
+		}
+	}
+	return w.teachWith(ctx, w.config.Program, w.config.CLI, w.recipes(), w.models(), args)
+}
+
+// teachWith runs `assay teach` on a node of its own, so that the nodes that are measured start without a collection.
+func (w *peerWorkload) teachWith(ctx context.Context, program, cli, recipeDir, modelDir string, args []string) error {
 	dir := filepath.Join(w.dir, "teacher")
 	defer os.RemoveAll(dir)
-	node, err := childnode.Launch(ctx, w.config.Program, dir,
+	node, err := childnode.Launch(ctx, program, dir,
 		"recipes.dir=", "models.dir="+w.config.BackboneDir, "inference.measure=0s")
 	if err != nil {
 		return err
@@ -272,9 +286,9 @@ func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
 		// A model that misses one of its bad parts is as fast as any other, so the gate must not stop the benchmark.
 		append([]string{"teach", "--release", "--override", "--reason", "benchmark", "--name", w.model}, args...),
 		{"products", "export", w.model, "--out", file},
-		{"recipes", "export", w.model, "--dir", w.recipes()},
+		{"recipes", "export", w.model, "--dir", recipeDir},
 	} {
-		if err := runProgram(ctx, w.config.CLI, append(command, "--addr", node.GRPC)...); err != nil {
+		if err := runProgram(ctx, cli, append(command, "--addr", node.GRPC)...); err != nil {
 			return err
 		}
 	}
@@ -287,7 +301,7 @@ func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
 	if err != nil {
 		return err
 	}
-	return os.CopyFS(w.models(), taught)
+	return os.CopyFS(modelDir, taught)
 }
 
 // recipesKeeping copies the recipes to a new directory, and returns its path. In the copy, the setting keep.pass (which
