@@ -264,7 +264,8 @@ func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
 	if before := w.config.Before; before != "" {
 		w.beforeRecipes = filepath.Join(w.dir, "before-recipes")
 		cli := filepath.Join(filepath.Dir(before), "assay")
-		if err := w.teachWith(ctx, before, cli, w.beforeRecipes, filepath.Join(w.dir, "before-models"), args); err != nil {
+		unusedModels := filepath.Join(w.dir, "before-models")
+		if err := w.teachWith(ctx, before, cli, w.beforeRecipes, unusedModels, args); err != nil {
 			return fmt.Errorf("the earlier commit: %w", err)
 		}
 	}
