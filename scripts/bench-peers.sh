@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures a node beside mosec on eleven workloads (benchmarks/peer_workloads.go), prints the tables and keeps the results
 # in build/bench. It exits with 1 if a guard is broken. See bench-common.sh for BENCH_BEFORE and BENCH_MOSEC.
-# A run takes about 45 minutes, and the machine must have nothing else to do.
+# A run takes over 20 minutes, and the machine must have nothing else to do.
 #
 #   CASES=taught-raw,steel-jpeg     only these workloads
 #   BENCH_QUICK=1                   one round, and one setting for each of mosec's runtimes: that it works, not how fast it is

@@ -11,7 +11,7 @@ choice_node() { # The default: throughput and deadlines beside mosec and an earl
   scripts/bench.sh
 }
 
-choice_peers() { # A node beside mosec on eleven workloads (CASES=taught-raw, BENCH_QUICK=1); 45 minutes
+choice_peers() { # A node beside mosec on eleven workloads (CASES=taught-raw, BENCH_QUICK=1); over 20 minutes
   make -s setup
   scripts/bench-peers.sh
 }
