@@ -127,6 +127,8 @@ test('loose wheels are inspected within 20 clicks of an empty node', async ({
     await expect(form).toContainText('Missed 0 of 1')
     await review.screenshot('objects-taught-en')
     await review.button('Done').click()
+    // A person sees the first result before going on, so its words count too.
+    await expect(panel(page).locator('.limit-bar')).toBeVisible(long)
   })
 
   await test.step('the line judges each wheel', async () => {

@@ -153,7 +153,7 @@ function Check({ bench }: { bench: Bench }) {
             <LimitBar
               key={value.name}
               value={value}
-              label={value.name === 'score' ? t.score : undefined}
+              label={value.name === 'score' ? text.highestScore : undefined}
               onLimit={
                 readOnly || !kind?.setLimit
                   ? undefined

@@ -242,6 +242,7 @@ export const en = {
   proposed: 'proposed',
   proposedHint:
     'The editor has proposed this value. Type your own, or label five good images and press “Set limits”.',
+  highestScore: 'Strongest sign of a defect',
   noProposal: 'No settings suit this box.',
   notInWholeImage: 'No settings suit the whole image.',
   useWholeImage: 'Use the whole image',

@@ -219,6 +219,7 @@ export const zh: typeof en = {
   proposing: '正在测量…',
   proposed: '建议值',
   proposedHint: '此值由编辑器建议。请输入您自己的值，或标注五张良品图像后点击“设定限值”。',
+  highestScore: '最强的缺陷迹象',
   noProposal: '没有适合此方框的设置。',
   notInWholeImage: '没有适合整幅图像的设置。',
   useWholeImage: '使用整幅图像',
