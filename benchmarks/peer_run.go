@@ -209,7 +209,11 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 	if r.Before == "" || err != nil {
 		return err
 	}
-	config := nodeConfig{program: r.Before, models: r.work.floatModels, recipes: r.work.beforeRecipes}
+	config := nodeConfig{
+		program: r.Before,
+		models:  cmp.Or(r.work.beforeModels, r.work.floatModels),
+		recipes: r.work.beforeRecipes,
+	}
 	_, err = r.startNode(ctx, beforeColumn, config)
 	return err
 }

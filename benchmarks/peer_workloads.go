@@ -135,8 +135,9 @@ type peerWorkload struct {
 	// floatModels is the folder with a plant's own model as it was imported, and bfloat16Models the folder in which that
 	// model has only the variant in bfloat16. Each is empty if there is no such folder.
 	floatModels, bfloat16Models string
-	// beforeRecipes is the folder with the recipe that the earlier commit has taught. It is empty if nothing is taught.
-	beforeRecipes string
+	// beforeRecipes and beforeModels are the folders with what the earlier commit has taught. They are empty if nothing
+	// is taught.
+	beforeRecipes, beforeModels string
 
 	manifest  models.Manifest
 	reference reference
@@ -259,13 +260,13 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 }
 
 // teach teaches a product, and downloads it into the workload's folders. The earlier commit may not know all keys of
-// that recipe, so it teaches too, and later runs its own recipe with our model.
+// that recipe and its model, so it teaches and runs its own.
 func (w *peerWorkload) teach(ctx context.Context, args ...string) error {
 	if before := w.config.Before; before != "" {
 		w.beforeRecipes = filepath.Join(w.dir, "before-recipes")
+		w.beforeModels = filepath.Join(w.dir, "before-models")
 		cli := filepath.Join(filepath.Dir(before), "assay")
-		unusedModels := filepath.Join(w.dir, "before-models")
-		if err := w.teachWith(ctx, before, cli, w.beforeRecipes, unusedModels, args); err != nil {
+		if err := w.teachWith(ctx, before, cli, w.beforeRecipes, w.beforeModels, args); err != nil {
 			return fmt.Errorf("the earlier commit: %w", err)
 		}
 	}
