@@ -340,7 +340,7 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
     }
     await submit(review, 'Teach again')
     await expect(result).toContainText(
-      /Missed 0 of 4, false calls [01] of 14 Up to 6 in 10.*too few bad parts.*17 in all/,
+      /Missed 0 of 4, false calls [01] of 14\s*Up to 6 in 10.*too few bad parts.*17 in all/,
     )
     await expect(result.getByRole('listitem')).toHaveCount(0)
     await submit(review, 'Create product')
