@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/cpu"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/optimize/proof"
@@ -124,7 +124,7 @@ func (w *peerWorkload) drawOwnFrames() (err error) {
 // first frame. The caller must add that frame's file.
 func quantizeModel(
 	ctx context.Context,
-	rt inference.Runtime,
+	rt backend.Runtime,
 	dir, name string,
 	frames []inspection.Frame,
 ) (graph []byte, set models.Golden, err error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
@@ -69,17 +70,17 @@ func (c *backgroundTask) Release() { close(c.done) }
 type backgroundSession struct{}
 
 var (
-	_ Session = backgroundSession{}
-	_ Batch   = backgroundSession{}
+	_ backend.Session = backgroundSession{}
+	_ backend.Batch   = backgroundSession{}
 )
 
 var backgroundBatchSizes = []int{1}
 
 func (backgroundSession) BatchSizes() []int { return backgroundBatchSizes }
-func (backgroundSession) Lease(int) (Batch, error) {
+func (backgroundSession) Lease(int) (backend.Batch, error) {
 	return backgroundSession{}, nil
 }
-func (backgroundSession) Device() string                { return CPU }
+func (backgroundSession) Device() string                { return backend.CPU }
 func (backgroundSession) Fallbacks() []string           { return nil }
 func (backgroundSession) Close() error                  { return nil }
 func (backgroundSession) Inputs() [][]byte              { return nil }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
@@ -23,7 +24,7 @@ type parallelFakeSession struct {
 	parallelRuns  int
 }
 
-func (s *parallelFakeSession) Lease(size int) (Batch, error) {
+func (s *parallelFakeSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.fakeSession.Lease(size)
 	return &parallelFakeBatch{b.(*fakeBatch), s}, err
 }
@@ -50,7 +51,7 @@ func (b *parallelFakeBatch) RunParallel() ([]decode.Output, error) {
 
 func newParallelFake(takes, parallel time.Duration) *parallelFakeSession {
 	return &parallelFakeSession{
-		fakeSession:   fakeSession{sizes: []int{1, 2, 4}, takes: takes, device: CPU},
+		fakeSession:   fakeSession{sizes: []int{1, 2, 4}, takes: takes, device: backend.CPU},
 		parallelTakes: parallel,
 	}
 }
@@ -237,7 +238,7 @@ func TestRunBackgroundYieldsToFrames(t *testing.T) {
 				opts = append(opts, who)
 			})
 		}
-		s := &fakeSession{sizes: []int{1}, takes: 10 * ms, device: CPU}
+		s := &fakeSession{sizes: []int{1}, takes: 10 * ms, device: backend.CPU}
 		frame := func() error { return b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}) }
 		at(0, "frame", frame)
 		at(ms, "background", func() error {
@@ -268,7 +269,7 @@ func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 		var delays []time.Duration
 		var line sync.WaitGroup
 		line.Go(func() {
-			s := &fakeSession{sizes: []int{1}, takes: 10 * ms, device: CPU}
+			s := &fakeSession{sizes: []int{1}, takes: 10 * ms, device: backend.CPU}
 			var frames sync.WaitGroup
 			for i := 0; ctx.Err() == nil; i++ {
 				var took time.Duration
@@ -289,7 +290,7 @@ func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 		})
 		p, err := planner.Measure(ctx, plan.Key{},
 			plan.SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true},
-			profileRunner{batcher: b, graphs: map[string]Session{"default": measured}})
+			profileRunner{batcher: b, graphs: map[string]backend.Session{"default": measured}})
 		cancel()
 		line.Wait()
 		mustSucceed(t, err)
@@ -322,7 +323,7 @@ func TestProfileRunnerFillsBatchWithGoldenImage(t *testing.T) {
 		s := newParallelFake(8*ms, 5*ms)
 		x := profileRunner{
 			batcher: b,
-			graphs:  map[string]Session{"a": s},
+			graphs:  map[string]backend.Session{"a": s},
 			input:   []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}},
 		}
 		for _, threads := range []int{1, 2} {

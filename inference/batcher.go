@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -65,7 +66,7 @@ type TaskOptions struct {
 	// it to treat the cameras of a line fairly.
 	Standing schedule.Standing
 	// Reservation is the capacity that was reserved for this sample before it was queued, or nil.
-	Reservation *schedule.Reservation[Session]
+	Reservation *schedule.Reservation[backend.Session]
 
 	editor *editorLane // editor is nil unless the task belongs to a trial in the recipe editor.
 	model  string      // model is the name of the task's model in the metrics, or "" if the task has no model.
@@ -81,8 +82,8 @@ func (o TaskOptions) ofFrame() TaskOptions {
 }
 
 // reservation returns a reservation for n tasks with these options.
-func (o TaskOptions) reservation(n int) schedule.Reservation[Session] {
-	return schedule.Reservation[Session]{
+func (o TaskOptions) reservation(n int) schedule.Reservation[backend.Session] {
+	return schedule.Reservation[backend.Session]{
 		Priority:  o.Priority,
 		Line:      o.Line,
 		Deadline:  o.Deadline,
@@ -107,7 +108,7 @@ type Batcher struct {
 	timers  sync.Pool // stopped timers, kept for reuse
 
 	mu     sync.Mutex
-	queue  *schedule.Queue[Session, *request]
+	queue  *schedule.Queue[backend.Session, *request]
 	closed bool
 	// allThreadsTaken is true while one worker runs a batch on all threads. The other workers wait until that batch has
 	// finished.
@@ -123,11 +124,11 @@ type Batcher struct {
 // request is a queued or running task.
 type request struct {
 	ctx      context.Context
-	session  Session
+	session  backend.Session
 	task     Task
 	opts     TaskOptions
 	enqueued time.Time
-	queued   schedule.Sample[Session, *request]
+	queued   schedule.Sample[backend.Session, *request]
 	fillTime time.Duration // fillTime is how long Task.Fill took. Only the worker accesses this field.
 	reply    chan error    // reply receives the task's result. It is buffered, so the worker never blocks.
 	// done is true once the reply has been sent and the task released. Only the worker accesses it.
@@ -139,7 +140,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 	if config.Workers < 1 {
 		return nil, fmt.Errorf("%w: %d workers: give at least 1", inspection.ErrInvalid, config.Workers)
 	}
-	queue, err := schedule.New[Session, *request](
+	queue, err := schedule.New[backend.Session, *request](
 		schedule.Config{
 			Executors: config.Workers,
 			Depth:     config.Queue,
@@ -176,7 +177,7 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 //   - any error from ctx, the task or the model.
 //
 // After an error the caller must not touch the task, because a worker may still be using it.
-func (b *Batcher) Do(ctx context.Context, session Session, opts TaskOptions, task Task) error {
+func (b *Batcher) Do(ctx context.Context, session backend.Session, opts TaskOptions, task Task) error {
 	req := newRequest(ctx, session, opts, task)
 	b.mu.Lock()
 	last, err := b.push(req)
@@ -197,7 +198,7 @@ type queuedTask struct {
 
 // doAll is like Do for several tasks. It enqueues them atomically so that they can share a batch; otherwise an idle
 // worker would start the first task on its own.
-func (b *Batcher) doAll(ctx context.Context, session Session, tasks []queuedTask) {
+func (b *Batcher) doAll(ctx context.Context, session backend.Session, tasks []queuedTask) {
 	requests := make([]*request, len(tasks))
 	lastStarts := make([]time.Time, len(tasks))
 	b.mu.Lock()
@@ -215,7 +216,7 @@ func (b *Batcher) doAll(ctx context.Context, session Session, tasks []queuedTask
 	}
 }
 
-func newRequest(ctx context.Context, session Session, opts TaskOptions, task Task) *request {
+func newRequest(ctx context.Context, session backend.Session, opts TaskOptions, task Task) *request {
 	req := &request{
 		ctx:      ctx,
 		session:  session,
@@ -270,8 +271,8 @@ func (b *Batcher) await(ctx context.Context, req *request, last time.Time) error
 }
 
 // toSample builds the queue entry for a task.
-func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sample[Session, *request] {
-	return schedule.Sample[Session, *request]{
+func (o TaskOptions) toSample(session backend.Session, arrival time.Time) schedule.Sample[backend.Session, *request] {
+	return schedule.Sample[backend.Session, *request]{
 		Session:   session,
 		Priority:  o.Priority,
 		Line:      o.Line,
@@ -289,7 +290,7 @@ func (o TaskOptions) toSample(session Session, arrival time.Time) schedule.Sampl
 
 // LatestAdmission returns the last time at which a task could be queued and still meet its deadline, or false if the
 // task has no deadline. The estimate changes as more runs are measured.
-func (b *Batcher) LatestAdmission(session Session, opts TaskOptions) (time.Time, bool) {
+func (b *Batcher) LatestAdmission(session backend.Session, opts TaskOptions) (time.Time, bool) {
 	now := time.Now()
 	s := opts.toSample(session, now)
 	b.mu.Lock()
@@ -300,9 +301,9 @@ func (b *Batcher) LatestAdmission(session Session, opts TaskOptions) (time.Time,
 // Forecast estimates when a frame would finish if it were queued now. The argument opts describes the frame's first
 // task, and `following` describes the rest. The result is zero until the session's run time has been measured.
 func (b *Batcher) Forecast(
-	session Session,
+	session backend.Session,
 	opts TaskOptions,
-	following schedule.Reservation[Session],
+	following schedule.Reservation[backend.Session],
 ) inspection.Forecast {
 	now := time.Now()
 	s := opts.toSample(session, now)
@@ -313,7 +314,7 @@ func (b *Batcher) Forecast(
 
 // Reserve tells the scheduler about samples that will be queued later. Forecasts allow for these samples until the
 // returned function is called.
-func (b *Batcher) Reserve(p *schedule.Reservation[Session]) (release func()) {
+func (b *Batcher) Reserve(p *schedule.Reservation[backend.Session]) (release func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.queue.Reserve(p)
@@ -374,8 +375,8 @@ func (b *Batcher) push(req *request) (last time.Time, err error) {
 // priorCurve guesses how a model's run time grows with the batch size, until real measurements are available.
 // On a CPU, the time is about proportional to the batch size. We measured 22.7 ms per frame at size 1, and 23.1 ms at
 // size 4. On other devices, each batch has a large fixed overhead.
-func priorCurve(s Session) schedule.Curve {
-	if s.Device() == CPU {
+func priorCurve(s backend.Session) schedule.Curve {
+	if s.Device() == backend.CPU {
 		return schedule.ProportionalCurve(s.BatchSizes())
 	}
 	return schedule.OverheadCurve(s.BatchSizes())

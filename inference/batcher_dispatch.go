@@ -3,6 +3,7 @@ package inference
 import (
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 )
 
@@ -57,7 +58,7 @@ func (b *Batcher) noteAnswered() {
 	}
 }
 
-func requestsOf(samples []*schedule.Sample[Session, *request]) (requests []*request) {
+func requestsOf(samples []*schedule.Sample[backend.Session, *request]) (requests []*request) {
 	for _, s := range samples {
 		requests = append(requests, s.Value)
 	}
@@ -94,14 +95,14 @@ func (b *Batcher) releaseAllThreads() {
 
 // SetCurve gives the scheduler a session's profiled run time for each batch size. The scheduler refines these times as
 // it observes real runs. The error wraps inspection.ErrInvalid.
-func (b *Batcher) SetCurve(session Session, c schedule.Curve) error {
+func (b *Batcher) SetCurve(session backend.Session, c schedule.Curve) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.queue.SetCurve(session, c, time.Now())
 }
 
 // SetParallelTime tells the scheduler how long the session takes to run a single sample on all threads.
-func (b *Batcher) SetParallelTime(session Session, took time.Duration) {
+func (b *Batcher) SetParallelTime(session backend.Session, took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.queue.ObserveParallel(session, took, time.Now())
@@ -109,21 +110,21 @@ func (b *Batcher) SetParallelTime(session Session, took time.Duration) {
 
 // Curve returns the session's estimated run time for each batch size. It returns false if nothing has been measured
 // yet.
-func (b *Batcher) Curve(session Session) (schedule.Curve, bool) {
+func (b *Batcher) Curve(session backend.Session) (schedule.Curve, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.queue.Curve(session)
 }
 
 // Unregister makes the scheduler forget a session's run times. Call it when the session is no longer used.
-func (b *Batcher) Unregister(session Session) {
+func (b *Batcher) Unregister(session backend.Session) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.queue.Unregister(session)
 }
 
 // beginParallel tells the queue that a batch is about to run on all threads.
-func (b *Batcher) beginParallel(session Session) {
+func (b *Batcher) beginParallel(session backend.Session) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.queue.BeginParallel(session, time.Now())

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"pgregory.net/rapid"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -244,7 +245,7 @@ func TestBatcherRunsSingleSamplesOnCPU(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100, MaxDelay: time.Second})
 		mustSucceed(t, err)
-		s := &fakeSession{sizes: []int{1, 2, 4}, takes: 10 * time.Millisecond, device: CPU}
+		s := &fakeSession{sizes: []int{1, 2, 4}, takes: 10 * time.Millisecond, device: backend.CPU}
 		start := time.Now()
 		var wg sync.WaitGroup
 		for i := range 8 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -32,7 +33,7 @@ func (e *Engine) FindParts(ctx context.Context, job inspection.Job) (found inspe
 		task := newFrameTask(
 			e,
 			in,
-			in.model.newDispatcher(opts, schedule.Reservation[Session]{}),
+			in.model.newDispatcher(opts, schedule.Reservation[backend.Session]{}),
 			&job.Frame,
 			noReference,
 		)

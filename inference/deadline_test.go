@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -21,7 +22,7 @@ func TestInfeasibleTaskFailsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 10})
 		mustSucceed(t, err)
-		s := &fakeSession{sizes: []int{1}, takes: 100 * ms, device: CPU}
+		s := &fakeSession{sizes: []int{1}, takes: 100 * ms, device: backend.CPU}
 		mustSucceed(t, b.SetCurve(s, schedule.Curve{{Size: 1, Expected: 100 * ms, P99: 100 * ms}}))
 		var wg sync.WaitGroup
 		occupyWorker(b, s, &wg)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
@@ -73,7 +74,7 @@ type device struct {
 
 // startDevices creates the CPU and the listed devices, and starts their batchers.
 func (e *Engine) startDevices(config Config) error {
-	cpu := cmp.Or(config.Devices.CPU, inspection.Device{ID: CPU, Provider: CPU, Name: plan.CPUName()})
+	cpu := cmp.Or(config.Devices.CPU, inspection.Device{ID: backend.CPU, Provider: backend.CPU, Name: plan.CPUName()})
 	var list []inspection.Device
 	prefersOpenVINO := false
 	for _, d := range config.Devices.List {
@@ -81,10 +82,10 @@ func (e *Engine) startDevices(config Config) error {
 			prefersOpenVINO = true
 			d = cpu
 		}
-		if d.ID != CPU || !e.shareCPU {
+		if d.ID != backend.CPU || !e.shareCPU {
 			list = append(list, d)
 		}
-		e.shareCPU = e.shareCPU || d.ID == CPU
+		e.shareCPU = e.shareCPU || d.ID == backend.CPU
 	}
 	if !e.shareCPU {
 		list = append(list, cpu)
@@ -164,7 +165,7 @@ func (e *Engine) Devices() []inspection.DeviceStatus {
 	return out
 }
 
-func (d *device) isCPU() bool { return d.ID == CPU }
+func (d *device) isCPU() bool { return d.ID == backend.CPU }
 
 func (d *device) status() inspection.DeviceStatus {
 	d.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -36,7 +37,7 @@ func TestGPUMeetsDeadlinesWithAnyNumberOfThreads(t *testing.T) {
 					gpu := newSimulatedGPU("cuda:0")
 					r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, threads: threads})
 					got := r.stream(frames, poisson(load*capacity), 600*ms)
-					if share := float64(got[gpu.id]) / frames; share < want || got[CPU] > 0 {
+					if share := float64(got[gpu.id]) / frames; share < want || got[backend.CPU] > 0 {
 						t.Errorf("frames by device: %v, want %.2f in time on the GPU", got, want)
 					}
 				})
@@ -106,7 +107,7 @@ func TestUnusableDeviceIsReported(t *testing.T) {
 		card := inspection.Device{ID: "cuda:0", Provider: "cuda", Problem: "no driver: install one"}
 		r := loadedDeviceRig(t, rigConfig{unusable: []inspection.Device{card}})
 		r.expectState(card.ID, inspection.DeviceUnusable)
-		if got := r.judge(150, 0); got != CPU {
+		if got := r.judge(150, 0); got != backend.CPU {
 			t.Errorf("a frame ran on %q, want the CPU", got)
 		}
 	})
@@ -122,7 +123,7 @@ func TestDevicesShareFrames(t *testing.T) {
 				listed := []*simulatedDevice{newSimulatedGPU("cuda:0"), newSimulatedGPU("cuda:1"), cpu}
 				r := loadedDeviceRig(t, rigConfig{cpu: cpu, listed: listed})
 				got := r.stream(frames, poisson(320), budget)
-				if got[""] > frames/50 || got["cuda:0"] < frames/4 || got["cuda:1"] < frames/4 || got[CPU] < frames/10 {
+				if got[""] > frames/50 || got["cuda:0"] < frames/4 || got["cuda:1"] < frames/4 || got[backend.CPU] < frames/10 {
 					t.Errorf("frames by device: %v, want them shared and in time", got)
 				}
 				if counted := r.metric("assay_device_samples_total", "cuda:1"); counted < float64(got["cuda:1"]) {
@@ -169,7 +170,7 @@ func TestLostDeviceFailsOverAndReturns(t *testing.T) {
 
 		time.AfterFunc(time.Second, func() { gpu.set(func() { gpu.lost = true }) })
 		got := r.stream(200, every(20*ms), 600*ms)
-		if got[""] > 0 || got[gpu.id] < 40 || got[CPU] < 140 {
+		if got[""] > 0 || got[gpu.id] < 40 || got[backend.CPU] < 140 {
 			t.Errorf("frames by device: %v, want all in time, and those after the loss on the CPU", got)
 		}
 		r.expectState(gpu.id, inspection.DeviceLost)
@@ -183,7 +184,7 @@ func TestLostDeviceFailsOverAndReturns(t *testing.T) {
 		})
 		time.Sleep(5 * time.Minute)
 		r.expectState(gpu.id, inspection.DeviceLost)
-		if got := r.judge(150, 0); got != CPU {
+		if got := r.judge(150, 0); got != backend.CPU {
 			t.Errorf("the device fails its golden set, and a frame ran on %q", got)
 		}
 
@@ -206,7 +207,7 @@ func TestDeviceReturnsAtFirstAttemptAfterReset(t *testing.T) {
 		gpu := newSimulatedGPU("webgpu:0")
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}})
 		gpu.set(func() { gpu.poisoned = true })
-		if got := r.judge(150, 0); got != CPU {
+		if got := r.judge(150, 0); got != backend.CPU {
 			t.Errorf("during the loss a frame ran on %q", got)
 		}
 		time.Sleep(2 * minReturnDelay)
@@ -221,7 +222,7 @@ func TestHungDeviceStaysOutUntilCallReturns(t *testing.T) {
 		hang := make(chan struct{})
 		gpu.set(func() { gpu.hang = hang })
 		start := time.Now()
-		if got := r.stream(100, every(10*ms), 0); got[CPU] != 100 {
+		if got := r.stream(100, every(10*ms), 0); got[backend.CPU] != 100 {
 			t.Errorf("frames by device: %v, want all on the CPU", got)
 		}
 		if took, want := time.Since(start), defaultRunTimeout+1100*ms; took > want {
@@ -266,7 +267,7 @@ func TestHangBlocksNothingElse(t *testing.T) {
 		r.expectState(gpu.id, inspection.DeviceHung)
 		r.Release(r.recipe, r.model)
 		r.load()
-		if got := r.judge(150, 0); got != CPU {
+		if got := r.judge(150, 0); got != backend.CPU {
 			t.Errorf("a frame ran on %q, want the CPU", got)
 		}
 		mustSucceed(t, r.Close())
@@ -295,7 +296,7 @@ func TestSecondCardGoesOnAlone(t *testing.T) {
 		second := newSimulatedGPU("cuda:1")
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{first, second}})
 		first.set(func() { first.lost = true })
-		if got := r.stream(100, every(100*ms), 600*ms); got[CPU] != 1 || got[second.id] != 99 {
+		if got := r.stream(100, every(100*ms), 600*ms); got[backend.CPU] != 1 || got[second.id] != 99 {
 			t.Errorf("frames by device: %v, want the one in flight on the CPU, and the others on the second card", got)
 		}
 		r.expectState(second.id, inspection.DeviceReady)
@@ -307,7 +308,7 @@ func TestImageThatFailsOnDeviceRunsOnCPU(t *testing.T) {
 		gpu := newSimulatedGPU("webgpu:0")
 		gpu.failsOn = 140
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}})
-		if got := r.stream(20, every(ms), 0); got[CPU] != 1 || got[gpu.id] != 19 {
+		if got := r.stream(20, every(ms), 0); got[backend.CPU] != 1 || got[gpu.id] != 19 {
 			t.Errorf("frames by device: %v, want only the failing one on the CPU", got)
 		}
 		if got := r.Models()[0].Fallbacks; len(got) != 1 || !strings.Contains(got[0], "an empty tensor") {
@@ -323,7 +324,7 @@ func TestSeriesOfUnknownErrorsCountsAsLoss(t *testing.T) {
 		gpu := newSimulatedGPU("cuda:0")
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}})
 		gpu.set(func() { gpu.broken = errors.New("failure 999") })
-		if got := r.stream(maxFailedRuns, every(100*ms), 0); got[CPU] != maxFailedRuns {
+		if got := r.stream(maxFailedRuns, every(100*ms), 0); got[backend.CPU] != maxFailedRuns {
 			t.Errorf("frames by device: %v, want all on the CPU", got)
 		}
 		r.expectState(gpu.id, inspection.DeviceLost)
@@ -352,7 +353,7 @@ func TestTiledFrameSurvivesHang(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		time.AfterFunc(200*ms, func() { gpu.set(func() { gpu.hang = hang }) })
-		inspect(CPU)
+		inspect(backend.CPU)
 		r.checkIdle(t)
 	})
 }
@@ -383,7 +384,7 @@ func TestTensorClientsUseDeviceAndFailOver(t *testing.T) {
 		}
 		infer(gpu.id)
 		gpu.set(func() { gpu.lost = true })
-		infer(CPU)
+		infer(backend.CPU)
 		gpu.set(func() { gpu.lost = false })
 		time.Sleep(2 * maxReturnDelay)
 		infer(gpu.id)

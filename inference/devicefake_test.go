@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -67,7 +68,7 @@ func (d *simulatedDevice) info() inspection.Device {
 }
 
 func newSimulatedCPU(each time.Duration) *simulatedDevice {
-	return &simulatedDevice{id: CPU, each: each}
+	return &simulatedDevice{id: backend.CPU, each: each}
 }
 
 // newSimulatedGPU returns a fake GPU that processes 18 frames/s without batching, and 152 frames/s in batches of 32.
@@ -77,7 +78,7 @@ func newSimulatedGPU(id string) *simulatedDevice {
 
 type simulatedRuntime map[string]*simulatedDevice
 
-func (r simulatedRuntime) Open(ctx context.Context, m *models.Model, o OpenOptions) (Session, error) {
+func (r simulatedRuntime) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	d := r[o.Device]
 	d.set(func() {
 		d.sessions++
@@ -115,7 +116,7 @@ func (s *echoSession) Close() error {
 	return nil
 }
 
-func (s *echoSession) Lease(size int) (Batch, error) {
+func (s *echoSession) Lease(size int) (backend.Batch, error) {
 	s.device.set(func() { s.device.leases++ })
 	return &echoBatch{session: s, size: size, input: make([]byte, size*echoSampleBytes)}, nil
 }
@@ -212,7 +213,7 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 	if c.threads > 0 {
 		config.Threads = c.threads
 	}
-	rt := simulatedRuntime{CPU: c.cpu}
+	rt := simulatedRuntime{backend.CPU: c.cpu}
 	for _, d := range c.listed {
 		rt[d.id] = d
 		config.Devices.List = append(config.Devices.List, d.info())
@@ -229,7 +230,7 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 				if d.sessions != 0 || d.leases != 0 {
 					t.Errorf("%s: %d sessions and %d leases are left", d.id, d.sessions, d.leases)
 				}
-				if d.id != CPU && d.mostAtOnce > 1 {
+				if d.id != backend.CPU && d.mostAtOnce > 1 {
 					t.Errorf("%s got %d runs at the same time, want one", d.id, d.mostAtOnce)
 				}
 			})

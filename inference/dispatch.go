@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -22,7 +23,7 @@ type dispatcher struct {
 
 // newDispatcher chooses the device that will run the model for a frame. The argument `following` describes the frame's
 // remaining tiles, if any.
-func (l *loadedModel) newDispatcher(opts TaskOptions, following schedule.Reservation[Session]) *dispatcher {
+func (l *loadedModel) newDispatcher(opts TaskOptions, following schedule.Reservation[backend.Session]) *dispatcher {
 	if len(l.placement.Load().replicas) == 0 {
 		return &dispatcher{model: l, replica: l.onCPU()}
 	}
@@ -35,7 +36,7 @@ func (l *loadedModel) newDispatcher(opts TaskOptions, following schedule.Reserva
 // free. A device that has never been timed counts as the fastest, so that it gets a frame to time.
 func (l *loadedModel) chooseReplica(
 	opts TaskOptions,
-	following schedule.Reservation[Session],
+	following schedule.Reservation[backend.Session],
 ) (best *replica, forecast inspection.Forecast) {
 	for i, r := range l.activeReplicas() {
 		f, idle := l.forecastOn(r, opts, following)
@@ -57,7 +58,7 @@ func (l *loadedModel) chooseReplica(
 func (l *loadedModel) forecastOn(
 	r *replica,
 	opts TaskOptions,
-	following schedule.Reservation[Session],
+	following schedule.Reservation[backend.Session],
 ) (f inspection.Forecast, idle bool) {
 	run := r.device.batcher.Forecast(r.session, r.runOptions(opts), *r.runReservation(following))
 	if r.device.isCPU() || !run.Known() {
@@ -88,7 +89,7 @@ func (r *replica) runOptions(opts TaskOptions) TaskOptions {
 
 // runReservation returns a copy of p that reserves capacity on this replica. For an accelerator, it marks the samples
 // as already preprocessed.
-func (r *replica) runReservation(p schedule.Reservation[Session]) *schedule.Reservation[Session] {
+func (r *replica) runReservation(p schedule.Reservation[backend.Session]) *schedule.Reservation[backend.Session] {
 	p.Session = r.session
 	if !r.device.isCPU() {
 		p.Source = stagedSource
@@ -100,8 +101,8 @@ func (r *replica) runReservation(p schedule.Reservation[Session]) *schedule.Rese
 // reserve tells the scheduler about samples that will be passed to dispatcher.do later. Forecasts allow for these samples
 // until the returned function is called.
 func (t *dispatcher) reserve(
-	p schedule.Reservation[Session],
-) (reserved *schedule.Reservation[Session], release func()) {
+	p schedule.Reservation[backend.Session],
+) (reserved *schedule.Reservation[backend.Session], release func()) {
 	reserved = t.replica.runReservation(p)
 	return reserved, t.replica.device.batcher.Reserve(reserved)
 }
@@ -116,7 +117,7 @@ func (t *dispatcher) latestAdmission(opts TaskOptions) (time.Time, bool) {
 // device returns the ID of the device that finished the frame.
 func (t *dispatcher) device() string {
 	if t.failedOver.Load() {
-		return CPU
+		return backend.CPU
 	}
 	return t.replica.device.ID
 }

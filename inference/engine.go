@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"runtime"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/plan"
@@ -26,6 +28,14 @@ type Config struct {
 	Calibration func(inspection.Optics) (*inspection.Calibration, error)
 	// Addons provides the installed pretrained models that tools can use. It may be nil.
 	Addons inspection.AddonSource
+	// KnownDefects yields frames that people have found defective under a recipe's name, the most telling first. The
+	// engine tests accelerators on the first few in which its model finds a defect, and does not release their images.
+	// It may be nil.
+	KnownDefects func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame]
+	// OnDisagreement is told when a device that has judged frames turns out to compute a model wrongly. It is told again
+	// whenever that model is loaded, in case the node was stopped before it had acted. It must not block, and may be
+	// nil.
+	OnDisagreement func(inspection.Disagreement)
 	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads int
 	// Queue is the number of frames in each priority that may wait for a thread. The default is 1024.
@@ -52,7 +62,7 @@ func (c Config) orDefault() Config {
 // never interrupts a frame.
 type Engine struct {
 	node         string
-	runtime      Runtime
+	runtime      backend.Runtime
 	addons       inspection.AddonSource
 	calibration  func(inspection.Optics) (*inspection.Calibration, error)
 	models       *models.Repository
@@ -112,7 +122,7 @@ type workerState struct {
 // invalid.
 func New(
 	config Config,
-	rt Runtime,
+	rt backend.Runtime,
 	repo *models.Repository,
 	node string,
 	log *slog.Logger,

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -60,7 +61,7 @@ func quickModels(t testing.TB) *models.Repository {
 	return repo
 }
 
-func newEngine(t testing.TB, rt inference.Runtime, repo *models.Repository) *inference.Engine {
+func newEngine(t testing.TB, rt backend.Runtime, repo *models.Repository) *inference.Engine {
 	t.Helper()
 	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, rt, repo, "node-a", slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry())

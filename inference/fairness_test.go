@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
@@ -38,7 +39,7 @@ func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
 		takes /= 2
 	}
 	d := st.Device{Sizes: []int{1}, Takes: func(int) time.Duration { return takes }}
-	s := &simulatedSession{device: d, kind: CPU}
+	s := &simulatedSession{device: d, kind: backend.CPU}
 	b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100})
 	mustSucceed(t, err)
 	t.Cleanup(b.Close)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 )
 
@@ -35,7 +36,7 @@ func (s *fakeSession) Device() string      { return s.device }
 func (s *fakeSession) Fallbacks() []string { return nil }
 func (s *fakeSession) Close() error        { return nil }
 
-func (s *fakeSession) Lease(size int) (Batch, error) {
+func (s *fakeSession) Lease(size int) (backend.Batch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leased++

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
@@ -33,7 +34,7 @@ func forecastErrors(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.
 			time.Sleep(a.At - time.Since(start))
 			synctest.Wait()
 			opts := TaskOptions{Deadline: start.Add(a.Due())}
-			f := b.Forecast(s, opts, schedule.Reservation[Session]{})
+			f := b.Forecast(s, opts, schedule.Reservation[backend.Session]{})
 			callers.Go(func() {
 				arrival := time.Now()
 				if b.Do(context.Background(), s, opts, noTask{}) == nil {

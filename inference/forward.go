@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/reduced"
@@ -36,7 +37,7 @@ func (e *Engine) ForecastReduction(job inspection.Job) (bytes int, f inspection.
 	if bytes = in.reducedBytes(&job.Frame); bytes == 0 {
 		return 0, f
 	}
-	return bytes, e.batcher.Forecast(stagingSession{}, in.reductionOptions(&job), schedule.Reservation[Session]{})
+	return bytes, e.batcher.Forecast(stagingSession{}, in.reductionOptions(&job), schedule.Reservation[backend.Session]{})
 }
 
 // reducedBytes estimates the size of a frame's reduced image. It returns 0 unless all tools of the frame's view are

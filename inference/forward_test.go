@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -129,7 +129,7 @@ func TestReducedFrameGetsTheJudgementOfTheWholeFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	poll.UntilTrue(t, "reducing is charged to the frame's line", func() bool {
-		return e.Usage().BusyFor[inference.CPU][job.Frame.Key.Line] > 0
+		return e.Usage().BusyFor[backend.CPU][job.Frame.Key.Line] > 0
 	})
 	for name, text := range map[string]string{
 		"tiles":        model + "tiling: {size: [512, 512], overlap: 64}\n",

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -128,7 +129,7 @@ type goldenTensor struct {
 
 // goldenTensors converts a model's test images to input tensors. It runs on the calling goroutine, so it occupies no
 // inference worker.
-func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []GoldenInput) ([]goldenTensor, error) {
+func (e *Engine) goldenTensors(session backend.Session, specs []imaging.Spec, inputs []GoldenInput) ([]goldenTensor, error) {
 	w, err := imaging.NewWorker(e.limits)
 	if err != nil {
 		return nil, err
@@ -225,7 +226,7 @@ func goldenFormat(data []byte) inspection.ImageFormat {
 }
 
 // fillGoldenBatch fills a batch by cycling through the images, starting with images[from].
-func fillGoldenBatch(batch Batch, size int, images []goldenTensor, from int) {
+func fillGoldenBatch(batch backend.Batch, size int, images []goldenTensor, from int) {
 	for at := range size {
 		for i, slot := range slotsOf(batch, size, at) {
 			copy(slot, images[(from+at)%len(images)].inputs[i])
@@ -250,7 +251,7 @@ func (e *Engine) runGoldenBatch(
 	defer batch.Release()
 	fillGoldenBatch(batch, size, images, from)
 	modes := []func() ([]decode.Output, error){batch.Run}
-	if w, ok := batch.(ParallelBatch); ok {
+	if w, ok := batch.(backend.ParallelBatch); ok {
 		modes = append(modes, w.RunParallel)
 	}
 	for i, run := range modes {

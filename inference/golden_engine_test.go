@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -38,7 +39,7 @@ type goldenRuntime struct {
 	opened       []string // opened lists the model variants in the order in which they were opened.
 }
 
-func (o *goldenRuntime) Open(_ context.Context, _ *models.Model, options OpenOptions) (Session, error) {
+func (o *goldenRuntime) Open(_ context.Context, _ *models.Model, options backend.OpenOptions) (backend.Session, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.open++
@@ -52,7 +53,7 @@ type goldenSession struct {
 }
 
 func (s *goldenSession) BatchSizes() []int   { return []int{1, 4} }
-func (s *goldenSession) Device() string      { return CPU }
+func (s *goldenSession) Device() string      { return backend.CPU }
 func (s *goldenSession) Fallbacks() []string { return nil }
 
 func (s *goldenSession) Close() error {
@@ -62,7 +63,7 @@ func (s *goldenSession) Close() error {
 	return nil
 }
 
-func (s *goldenSession) Lease(size int) (Batch, error) {
+func (s *goldenSession) Lease(size int) (backend.Batch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leased++

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
@@ -22,11 +23,13 @@ type simulatedSession struct {
 	kind   string
 }
 
-func (s *simulatedSession) BatchSizes() []int             { return s.device.Sizes }
-func (s *simulatedSession) Device() string                { return s.kind }
-func (s *simulatedSession) Fallbacks() []string           { return nil }
-func (s *simulatedSession) Close() error                  { return nil }
-func (s *simulatedSession) Lease(size int) (Batch, error) { return simulatedBatch{s, size}, nil }
+func (s *simulatedSession) BatchSizes() []int   { return s.device.Sizes }
+func (s *simulatedSession) Device() string      { return s.kind }
+func (s *simulatedSession) Fallbacks() []string { return nil }
+func (s *simulatedSession) Close() error        { return nil }
+func (s *simulatedSession) Lease(size int) (backend.Batch, error) {
+	return simulatedBatch{s, size}, nil
+}
 
 type simulatedBatch struct {
 	*simulatedSession
@@ -68,7 +71,7 @@ func serve(t *testing.T, d st.Device, curve schedule.Curve, trace []st.Arrival) 
 // request to note, one call at a time. It must run inside a synctest bubble.
 func play(
 	t *testing.T,
-	s Session,
+	s backend.Session,
 	workers int,
 	curve schedule.Curve,
 	trace []st.Arrival,
@@ -263,7 +266,7 @@ type noisySession struct {
 	rng *rand.Rand
 }
 
-func (v *noisySession) Lease(size int) (Batch, error) {
+func (v *noisySession) Lease(size int) (backend.Batch, error) {
 	return noisyBatch{simulatedBatch{v.simulatedSession, size}, v}, nil
 }
 

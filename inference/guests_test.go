@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
@@ -30,7 +31,7 @@ func TestAPeersBacklogMakesNoLocalLineLate(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newSharedDevice(t, st.Device{
-				Name:      CPU,
+				Name:      backend.CPU,
 				Executors: c.workers,
 				Sizes:     []int{1},
 				Takes:     func(int) time.Duration { return run },
@@ -102,7 +103,7 @@ func TestForecastsAllowForShares(t *testing.T) {
 		time.Sleep(time.Second)
 		wait := func(line string) time.Duration {
 			opts := TaskOptions{Line: line, Deadline: time.Now().Add(5 * time.Second)}
-			return d.batcher.Forecast(d.sessions[0], opts, schedule.Reservation[Session]{}).Wait
+			return d.batcher.Forecast(d.sessions[0], opts, schedule.Reservation[backend.Session]{}).Wait
 		}
 		if steady, flood := wait("steady"), wait("flood"); steady > device.Takes(1) || flood < 2500*ms {
 			t.Errorf(
@@ -121,7 +122,7 @@ func TestTheLineAboveItsShareIsNamed(t *testing.T) {
 		simulated.Sizes = simulated.Sizes[:1]
 		d := newSharedDevice(t, simulated)
 		defer d.batcher.Close()
-		e := &Engine{tileSlots: d.slots, devices: []*device{{Device: inspection.Device{ID: CPU}, batcher: d.batcher}}}
+		e := &Engine{tileSlots: d.slots, devices: []*device{{Device: inspection.Device{ID: backend.CPU}, batcher: d.batcher}}}
 		d.fair = &e.fairness
 		play := func(lines ...simulatedLine) []inspection.Excess {
 			var wg sync.WaitGroup
@@ -141,7 +142,7 @@ func TestTheLineAboveItsShareIsNamed(t *testing.T) {
 		got := play(flood, steady)
 		near := func(got, want float64) bool { return got > 0.95*want && got < 1.05*want }
 		capacity := simulated.Capacity()
-		if len(got) != 1 || got[0].Line != "flood" || got[0].Device != CPU ||
+		if len(got) != 1 || got[0].Line != "flood" || got[0].Device != backend.CPU ||
 			!near(got[0].Asks, 2*capacity) || !near(got[0].Gets, 0.75*capacity) || !near(got[0].Part, 0.75) {
 			t.Errorf("got %v, want the flood, which asks for %.0f frames a second and gets 75 %%", got, 2*capacity)
 		}

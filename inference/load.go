@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,7 +25,7 @@ func (e *Engine) Load() inspection.Load {
 	}
 	// Report the longest wait of any model. Waits differ even on one device, because each model is batched differently.
 	for _, l := range loaded {
-		_, f := l.chooseReplica(TaskOptions{}, schedule.Reservation[Session]{})
+		_, f := l.chooseReplica(TaskOptions{}, schedule.Reservation[backend.Session]{})
 		load.Wait = max(load.Wait, f.Wait)
 	}
 	return load

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
@@ -14,7 +15,7 @@ import (
 // monitoredSession is a Session that times each run, so that a monitor can detect when the model no longer runs at its
 // profiled speed.
 type monitoredSession struct {
-	Session
+	backend.Session
 	plan    plan.Plan
 	monitor *plan.DriftMonitor
 }
@@ -50,13 +51,13 @@ func toCurve(points []plan.Point) schedule.Curve {
 }
 
 // Lease implements Session.
-func (p *monitoredSession) Lease(size int) (Batch, error) {
+func (p *monitoredSession) Lease(size int) (backend.Batch, error) {
 	b, err := p.Session.Lease(size)
 	if err != nil {
 		return nil, err
 	}
 	t := timedBatch{Batch: b, monitor: p.monitor, size: size}
-	if w, ok := b.(ParallelBatch); ok {
+	if w, ok := b.(backend.ParallelBatch); ok {
 		return &timedParallelBatch{t, w}, nil
 	}
 	return &t, nil
@@ -64,7 +65,7 @@ func (p *monitoredSession) Lease(size int) (Batch, error) {
 
 // timedBatch reports its run times to the drift monitor.
 type timedBatch struct {
-	Batch
+	backend.Batch
 	monitor *plan.DriftMonitor
 	size    int
 }
@@ -86,10 +87,10 @@ func (b *timedBatch) timed(parallel bool, run func() ([]decode.Output, error)) (
 // timedParallelBatch is a timedBatch that supports intra-op parallelism.
 type timedParallelBatch struct {
 	timedBatch
-	parallel ParallelBatch
+	parallel backend.ParallelBatch
 }
 
-var _ ParallelBatch = (*timedParallelBatch)(nil)
+var _ backend.ParallelBatch = (*timedParallelBatch)(nil)
 
 // RunParallel implements ParallelBatch.
 func (b *timedParallelBatch) RunParallel() ([]decode.Output, error) {

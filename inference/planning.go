@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -185,7 +186,7 @@ func (r *variantRejections) add(variant string, err error) bool {
 	return true
 }
 
-func (e *Engine) withDriftMonitor(l *loadedModel, r *replica, p plan.Plan) Session {
+func (e *Engine) withDriftMonitor(l *loadedModel, r *replica, p plan.Plan) backend.Session {
 	d := r.device
 	log := d.log.With("model", l.ref.Name, "version", l.ref.Version)
 	c := p.Choice
@@ -220,7 +221,7 @@ func (e *Engine) openGraph(
 	variant string,
 	parallel bool,
 ) (*replica, error) {
-	o := OpenOptions{
+	o := backend.OpenOptions{
 		Device:    d.ID,
 		Variant:   variant,
 		MaxLeases: e.threads,
@@ -296,7 +297,7 @@ func (e *Engine) profileVariants(
 		Batches: l.source.Manifest.BatchSizes,
 		CPU:     d.isCPU(),
 	}
-	x := profileRunner{batcher: d.batcher, graphs: map[string]Session{}}
+	x := profileRunner{batcher: d.batcher, graphs: map[string]backend.Session{}}
 	var opened []*replica
 	defer func() {
 		for _, r := range opened {
@@ -366,7 +367,7 @@ func (e *Engine) cachedPlan(l *loadedModel, d *device) (plan.Plan, bool) {
 
 // profilingInput returns the model's first test image as tensors, to serve as realistic input for profiling. It returns
 // nil if the model has no test images.
-func (e *Engine) profilingInput(m *models.Model, l *loadedModel, s Session) ([]goldenTensor, error) {
+func (e *Engine) profilingInput(m *models.Model, l *loadedModel, s backend.Session) ([]goldenTensor, error) {
 	_, inputs, err := readGoldenSet(m, m.Manifest.Golden)
 	if err != nil || len(inputs) == 0 {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -35,27 +36,27 @@ type timedRuntime struct {
 	goldenRuntime
 	parallelTime time.Duration // run time of one sample with intra-op parallelism
 
-	options         []OpenOptions // the options passed to each Open
-	runs, blankRuns atomic.Int64  // runs counts all runs, and blankRuns counts the runs whose input was all zeros.
+	options         []backend.OpenOptions // the options passed to each Open
+	runs, blankRuns atomic.Int64          // runs counts all runs, and blankRuns counts the runs whose input was all zeros.
 }
 
 func newTimedRuntime(parallelTime time.Duration) *timedRuntime {
 	return &timedRuntime{goldenRuntime: goldenRuntime{ran: map[string]int{}}, parallelTime: parallelTime}
 }
 
-func (r *timedRuntime) Open(ctx context.Context, m *models.Model, o OpenOptions) (Session, error) {
+func (r *timedRuntime) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	r.options = append(r.options, o)
 	s, err := r.goldenRuntime.Open(ctx, m, o)
 	return &timedSession{Session: s, runtime: r, intraOp: o.IntraOpThreads > 1}, err
 }
 
 type timedSession struct {
-	Session
+	backend.Session
 	runtime *timedRuntime
 	intraOp bool
 }
 
-func (s *timedSession) Lease(size int) (Batch, error) {
+func (s *timedSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
@@ -68,7 +69,7 @@ func (s *timedSession) Lease(size int) (Batch, error) {
 }
 
 type sleepingBatch struct {
-	Batch
+	backend.Batch
 	runtime *timedRuntime
 	size    int
 }
@@ -91,7 +92,7 @@ func (b sleepingParallelBatch) RunParallel() ([]decode.Output, error) {
 }
 
 // newPlanningEngine returns an engine with two threads that profiles models and caches their plans in dir.
-func newPlanningEngine(t *testing.T, rt Runtime, dir string) *Engine {
+func newPlanningEngine(t *testing.T, rt backend.Runtime, dir string) *Engine {
 	t.Helper()
 	config := Config{Threads: 2, Planning: PlanningConfig{Budget: time.Minute, Dir: dir, Library: "test 1"}}
 	e, err := New(config, rt, goldenModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -143,7 +144,7 @@ func TestModelIsProfiledAtLoadAndRunsAsPlanned(t *testing.T) {
 		if !p.Loaded || p.NeedsReload || p.Plan.Cached || !p.Plan.Complete {
 			t.Errorf("got %+v, want a complete plan that was measured now and is in use", p)
 		}
-		if key := p.Plan.Key; key.Device != CPU || key.Library != "test 1" || key.Threads != 2 {
+		if key := p.Plan.Key; key.Device != backend.CPU || key.Library != "test 1" || key.Threads != 2 {
 			t.Errorf("got the key %+v", key)
 		}
 		if got := p.Plan.Choice.Throughput.Median; got != singleThreadTime {

@@ -3,6 +3,8 @@ package inference
 import (
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inference/backend"
 )
 
 // prefillableTask is a Task that may be filled while it is still queued. Its Fill method must tolerate repeated calls,
@@ -21,8 +23,8 @@ type prefillableTask interface {
 // The fields belong to the goroutine of `start` until it is stopped, and otherwise to the worker.
 type prefiller struct {
 	worker  *worker
-	session Session
-	batch   Batch // batch is nil if nothing is prefilled.
+	session backend.Session
+	batch   backend.Batch // batch is nil if nothing is prefilled.
 	// slots lists the request whose input each slot of the batch contains. An unused slot is nil.
 	slots []*request
 }
@@ -113,13 +115,13 @@ func (p *prefiller) setSlot(at int, req *request) {
 	}
 }
 
-func (p *prefiller) hasBatch(session Session, size int) bool {
+func (p *prefiller) hasBatch(session backend.Session, size int) bool {
 	return p.session == session && len(p.slots) == size
 }
 
 // lease is like Session.Lease, but hands over the prefilled batch and the contents of its slots if that batch has the
 // right session and size. Otherwise the prefilled batch is kept, because it will probably run afterwards.
-func (p *prefiller) lease(session Session, size int) (batch Batch, prefilled []*request, err error) {
+func (p *prefiller) lease(session backend.Session, size int) (batch backend.Batch, prefilled []*request, err error) {
 	if p.hasBatch(session, size) {
 		prefilled = slices.Clone(p.slots)
 		return p.take(), prefilled, nil
@@ -132,7 +134,7 @@ func (p *prefiller) lease(session Session, size int) (batch Batch, prefilled []*
 }
 
 // take removes the prefilled batch. The caller must release it.
-func (p *prefiller) take() Batch {
+func (p *prefiller) take() backend.Batch {
 	for at := range p.slots {
 		p.setSlot(at, nil)
 	}

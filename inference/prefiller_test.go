@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 )
 
@@ -53,7 +54,7 @@ func (r *prefillRig) send(n int, budget time.Duration) *prefillFrame {
 		start := time.Now()
 		opts := TaskOptions{Deadline: start.Add(budget), Source: stagedSource, Bytes: 10e6}
 		f := &prefillFrame{fakeTask: fakeTask{number: uint32(len(r.frames) + 1), takes: 10 * ms}}
-		f.forecast = r.Forecast(r.session, opts, schedule.Reservation[Session]{}).Done()
+		f.forecast = r.Forecast(r.session, opts, schedule.Reservation[backend.Session]{}).Done()
 		r.frames = append(r.frames, f)
 		r.callers.Go(func() {
 			f.err = r.Do(context.Background(), r.session, opts, prefillableFake{&f.fakeTask})

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -15,7 +16,7 @@ import (
 // priority.
 type profileRunner struct {
 	batcher *Batcher
-	graphs  map[string]Session // keyed by variant name
+	graphs  map[string]backend.Session // keyed by variant name
 	// input is a real image that is copied into every batch, because run time can depend on the data. If input is
 	// empty, the batch runs on whatever its tensors already contain.
 	input []goldenTensor
@@ -53,7 +54,7 @@ func (x profileRunner) runOnce(ctx context.Context, s plan.Setting) (took time.D
 	run := batch.Run
 	parallel := s.Threads > 1
 	if parallel {
-		w, ok := batch.(ParallelBatch)
+		w, ok := batch.(backend.ParallelBatch)
 		if !ok {
 			return 0, fmt.Errorf("%w: the session of graph %s cannot run with %d threads",
 				inspection.ErrInvalid, s.Variant, s.Threads)

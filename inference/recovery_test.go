@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 )
@@ -17,7 +18,7 @@ type stallingSession struct {
 	slow        time.Duration
 }
 
-func (s *stallingSession) Lease(size int) (Batch, error) { return stallingBatch{s, size}, nil }
+func (s *stallingSession) Lease(size int) (backend.Batch, error) { return stallingBatch{s, size}, nil }
 
 type stallingBatch struct {
 	*stallingSession
@@ -58,7 +59,7 @@ func TestSchedulerRecoversFromStall(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			s := &stallingSession{
-				simulatedSession: &simulatedSession{device: device, kind: CPU},
+				simulatedSession: &simulatedSession{device: device, kind: backend.CPU},
 				from:             start.Add(begins),
 				until:            start.Add(over),
 				slow:             c.slow,

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -26,7 +27,7 @@ import (
 // cachingRuntime speeds up tests by caching the neural network's output for each exact input. Preprocessing and
 // postprocessing still run for every frame. Setting bypass makes the real network run even for a cached input.
 type cachingRuntime struct {
-	inference.Runtime
+	backend.Runtime
 	bypass  atomic.Bool
 	outputs sync.Map // outputs maps the hash of an input to its []decode.Output.
 }
@@ -34,8 +35,8 @@ type cachingRuntime struct {
 func (r *cachingRuntime) Open(
 	ctx context.Context,
 	m *models.Model,
-	o inference.OpenOptions,
-) (inference.Session, error) {
+	o backend.OpenOptions,
+) (backend.Session, error) {
 	single := *m
 	single.Manifest.BatchSizes = []int{1}
 	s, err := r.Runtime.Open(ctx, &single, o)
@@ -43,17 +44,17 @@ func (r *cachingRuntime) Open(
 }
 
 type cachingSession struct {
-	inference.Session
+	backend.Session
 	cache *cachingRuntime
 }
 
-func (s cachingSession) Lease(size int) (inference.Batch, error) {
+func (s cachingSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	return cachingBatch{b, s.cache}, err
 }
 
 type cachingBatch struct {
-	inference.Batch
+	backend.Batch
 	cache *cachingRuntime
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -22,7 +23,7 @@ const acceleratorBatches = 3
 // replica is a running copy of a model: one variant, opened on one device.
 type replica struct {
 	device   *device
-	session  Session
+	session  backend.Session
 	graph    string                       // graph is the name of the model variant, such as "int8".
 	memory   func() inspection.MemoryCost // memory returns what the session uses now.
 	rejected []plan.RejectedVariant       // variants that must not run on this device
@@ -43,7 +44,7 @@ type replica struct {
 	buffers      sync.Pool // contains *[]byte buffers for one sample each
 }
 
-func newReplica(d *device, graph string, s Session) *replica {
+func newReplica(d *device, graph string, s backend.Session) *replica {
 	r := &replica{device: d, session: s, graph: graph}
 	r.memory = func() inspection.MemoryCost { return inspection.MemoryCost{} }
 	if sized, ok := s.(interface{ Memory() inspection.MemoryCost }); ok {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
@@ -70,7 +71,7 @@ func (d *sharedDevice) judge(l *simulatedLine, account string) bool {
 	return err == nil && !time.Now().After(job.Deadline)
 }
 
-func (d *sharedDevice) judgeRegions(ctx context.Context, session Session, opts TaskOptions, regions int) error {
+func (d *sharedDevice) judgeRegions(ctx context.Context, session backend.Session, opts TaskOptions, regions int) error {
 	first := opts.ofFrame()
 	first.Following = regions - 1
 	if err := d.slots.acquire(
@@ -309,7 +310,7 @@ func TestALineWithinItsShareIsInTime(t *testing.T) {
 			[]simulatedLine{{load: 0.1, budget: 1500 * ms}, {name: "flood", load: 2, budget: 1500 * ms}},
 		},
 		"an eighth of a CPU beside a shorter budget": {
-			st.Device{Name: CPU, Executors: 4, Sizes: []int{1}, Takes: func(int) time.Duration { return 400 * ms }},
+			st.Device{Name: backend.CPU, Executors: 4, Sizes: []int{1}, Takes: func(int) time.Duration { return 400 * ms }},
 			[]simulatedLine{{load: 0.13, budget: 3 * time.Second}, {name: "flood", load: 2, budget: 700 * ms}},
 		},
 		"a flood whose budget is too short for its share": {gpu, []simulatedLine{

@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -29,7 +30,7 @@ type twoRuntimes struct {
 	openVINOFails, imageFails atomic.Bool
 }
 
-func (o *twoRuntimes) Open(ctx context.Context, m *models.Model, options OpenOptions) (Session, error) {
+func (o *twoRuntimes) Open(ctx context.Context, m *models.Model, options backend.OpenOptions) (backend.Session, error) {
 	inOpenVINO := options.Variant != models.DefaultVariant || options.Device == openVINOCPU
 	if inOpenVINO && o.refuses {
 		return nil, fmt.Errorf("%w: OpenVINO ignores antialias", inspection.ErrUnavailable)
@@ -40,7 +41,7 @@ func (o *twoRuntimes) Open(ctx context.Context, m *models.Model, options OpenOpt
 }
 
 type twoRuntimesSession struct {
-	Session
+	backend.Session
 	runtime    *twoRuntimes
 	takes      time.Duration
 	inOpenVINO bool
@@ -48,13 +49,13 @@ type twoRuntimesSession struct {
 
 func (s *twoRuntimesSession) BatchSizes() []int { return []int{1} }
 
-func (s *twoRuntimesSession) Lease(size int) (Batch, error) {
+func (s *twoRuntimesSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	return slowBatch{b, s}, err
 }
 
 type slowBatch struct {
-	Batch
+	backend.Batch
 	session *twoRuntimesSession
 }
 
@@ -117,12 +118,12 @@ func withOptimisedModel(
 }
 
 func processor(openVINO, bfloat16 bool) DeviceConfig {
-	return DeviceConfig{CPU: inspection.Device{ID: CPU, Provider: CPU, OpenVINO: openVINO, BFloat16: bfloat16}}
+	return DeviceConfig{CPU: inspection.Device{ID: backend.CPU, Provider: backend.CPU, OpenVINO: openVINO, BFloat16: bfloat16}}
 }
 
 func wantVariant(t *testing.T, judge func() (inspection.Judgement, error), variant string) {
 	t.Helper()
-	if j, err := judge(); err != nil || j.Variant != variant || j.Device != CPU || len(j.Defects) != 1 {
+	if j, err := judge(); err != nil || j.Variant != variant || j.Device != backend.CPU || len(j.Defects) != 1 {
 		t.Fatalf("got %+v, %v; want the defect from %s on the CPU", j, err, variant)
 	}
 }
@@ -214,7 +215,7 @@ func TestListingOpenVINOsCPUAddsNoDevice(t *testing.T) {
 			withOptimisedModel(t, &twoRuntimes{refuses: refuses}, goldenModels(t), devices, "",
 				func(e *Engine, judge func() (inspection.Judgement, error)) {
 					wantVariant(t, judge, want)
-					if got := e.Models()[0].Devices; len(e.Devices()) != 1 || !slices.Equal(got, []string{CPU}) {
+					if got := e.Models()[0].Devices; len(e.Devices()) != 1 || !slices.Equal(got, []string{backend.CPU}) {
 						t.Errorf("the model runs on %q of %+v, want only the CPU", got, e.Devices())
 					}
 				})

@@ -32,6 +32,8 @@ type Status struct {
 	Devices []string
 	// Fallbacks lists the configured devices and batch sizes that the model cannot use, with reasons.
 	Fallbacks []string
+	// CPUOperators lists the types of the operators that the provider of Device leaves to the CPU.
+	CPUOperators []string
 	// RejectedVariants has a message for each model variant that is unproven or wrong on this device. The message
 	// includes the reason and a remedy.
 	RejectedVariants []string

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -31,7 +32,7 @@ type TensorModel struct {
 
 // smallestBatch restricts a session to its smallest batch size. Batching gains nothing on a CPU, and a large batch
 // would delay production frames.
-type smallestBatch struct{ Session }
+type smallestBatch struct{ backend.Session }
 
 func (s smallestBatch) BatchSizes() []int { return s.Session.BatchSizes()[:1] }
 
@@ -233,7 +234,7 @@ func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 	}
 	task.batched = s.batched
 	opts := TaskOptions{Priority: inspection.PriorityBulk}
-	return s.model.newDispatcher(opts, schedule.Reservation[Session]{}).do(ctx, opts, task)
+	return s.model.newDispatcher(opts, schedule.Reservation[backend.Session]{}).do(ctx, opts, task)
 }
 
 // tensorTask is the Task that runs one sample of an Infer request.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/schedule"
@@ -101,9 +102,9 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 
 // followingTiles returns a reservation of scheduler time for all of a frame's tiles except the first. The frame is
 // already decoded by then, so these tiles are treated as raw images.
-func followingTiles(opts TaskOptions, in *instance, g tiling.Grid) schedule.Reservation[Session] {
+func followingTiles(opts TaskOptions, in *instance, g tiling.Grid) schedule.Reservation[backend.Session] {
 	if len(g.Tiles) < 2 {
-		return schedule.Reservation[Session]{}
+		return schedule.Reservation[backend.Session]{}
 	}
 	r := g.Tiles[len(g.Tiles)-1]
 	opts.Source.Format = inspection.FormatRaw

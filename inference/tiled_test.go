@@ -21,6 +21,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -52,14 +53,14 @@ type spotRuntime struct {
 	now  int
 }
 
-func (s *spotRuntime) Open(context.Context, *models.Model, OpenOptions) (Session, error) {
+func (s *spotRuntime) Open(context.Context, *models.Model, backend.OpenOptions) (backend.Session, error) {
 	return s, nil
 }
 func (s *spotRuntime) BatchSizes() []int   { return []int{1, 2} }
-func (s *spotRuntime) Device() string      { return CPU }
+func (s *spotRuntime) Device() string      { return backend.CPU }
 func (s *spotRuntime) Fallbacks() []string { return nil }
 func (s *spotRuntime) Close() error        { return nil }
-func (s *spotRuntime) Lease(size int) (Batch, error) {
+func (s *spotRuntime) Lease(size int) (backend.Batch, error) {
 	return &spotBatch{s, make([]byte, size*32*32)}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
@@ -101,7 +102,7 @@ func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
 // forecastTools estimates how long a recipe with tools would take for one frame. It adds up the time for decoding and
 // for each group of regions. The result is zero until every model in the recipe has been timed.
 func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Forecast {
-	total := e.batcher.Forecast(stagingSession{}, opts, schedule.Reservation[Session]{})
+	total := e.batcher.Forecast(stagingSession{}, opts, schedule.Reservation[backend.Session]{})
 	regions, sets := planTools(in, opts.Source.View)
 	for _, g := range append(groupTasks(regions, opts), groupTasks(in.expectedObjects(sets), opts)...) {
 		var f inspection.Forecast
@@ -421,7 +422,7 @@ func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 // returns "" if no model ran.
 func (f *toolFrame) device() (id string) {
 	for _, g := range f.groups {
-		if g.dispatcher != nil && f.notLocated == nil && (id == "" || id == CPU) {
+		if g.dispatcher != nil && f.notLocated == nil && (id == "" || id == backend.CPU) {
 			id = g.dispatcher.device()
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -40,7 +41,7 @@ tools:
 // runtimeByModel gives each model its own session.
 type runtimeByModel map[string]*spotRuntime
 
-func (r runtimeByModel) Open(_ context.Context, m *models.Model, _ OpenOptions) (Session, error) {
+func (r runtimeByModel) Open(_ context.Context, m *models.Model, _ backend.OpenOptions) (backend.Session, error) {
 	return r[m.Ref.Name], nil
 }
 
@@ -109,7 +110,7 @@ func TestCropsOfOneModelShareABatch(t *testing.T) {
 		if want := "[b{42 4 46 8} FAIL c{74 4 78 8} REVIEW]"; fmt.Sprint(got) != want {
 			t.Errorf("got %v, want %s", got, want)
 		}
-		if j.Model.Label() != "dots@1, spots@1" || j.Regions[3].Model.Name != "dots" || j.Device != CPU {
+		if j.Model.Label() != "dots@1, spots@1" || j.Regions[3].Model.Name != "dots" || j.Device != backend.CPU {
 			t.Errorf("got %v on %q with the regions %+v", j.Model, j.Device, j.Regions)
 		}
 		if f := e.Forecast(job); f.Takes < 50*ms || f.Takes > 70*ms {

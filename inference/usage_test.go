@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -67,7 +68,7 @@ func TestEachModelHasItsSeriesWhileItIsLoaded(t *testing.T) {
 			mustSucceed(t, err)
 		}
 		u := e.Usage()
-		if u.Frames != 2 || u.ProductionFrames != 1 || u.Samples != 8 || u.Busy[CPU]-before.Busy[CPU] != 60*ms {
+		if u.Frames != 2 || u.ProductionFrames != 1 || u.Samples != 8 || u.Busy[backend.CPU]-before.Busy[backend.CPU] != 60*ms {
 			t.Errorf("got %+v, want 2 frames, 1 of them in production, 8 samples and 60 ms", u)
 		}
 		want := map[*prometheus.HistogramVec]string{

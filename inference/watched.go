@@ -5,13 +5,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 )
 
 // watchedSession is a Session on an accelerator. It applies a timeout to each run, and reports failed runs to the
 // device.
 type watchedSession struct {
-	Session
+	backend.Session
 	device *device
 	// usable is cancelled when the device fails. It stays cancelled if the device recovers, because the session is then
 	// no longer valid.
@@ -22,7 +23,7 @@ type watchedSession struct {
 }
 
 // Lease implements Session.
-func (s *watchedSession) Lease(size int) (Batch, error) {
+func (s *watchedSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func (s *watchedSession) observe(size int, took time.Duration) {
 }
 
 type watchedBatch struct {
-	Batch
+	backend.Batch
 	session *watchedSession
 	size    int
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/schedule"
@@ -181,7 +182,7 @@ func (w *worker) read(req *request, outs []decode.Output, at int, start, end tim
 
 // readAsync processes a batch's outputs in the background, with one goroutine for each sample. The batch is released
 // when all goroutines have finished.
-func (w *worker) readAsync(batch Batch, requests []*request, outs []decode.Output, start, end time.Time) {
+func (w *worker) readAsync(batch backend.Batch, requests []*request, outs []decode.Output, start, end time.Time) {
 	w.batcher.workers.Go(func() {
 		defer batch.Release()
 		var readers sync.WaitGroup
@@ -195,7 +196,7 @@ func (w *worker) readAsync(batch Batch, requests []*request, outs []decode.Outpu
 // fill writes each request's input into the batch, and returns the requests that succeeded. A request that fails gets
 // its error at once, and the next request takes its place in the batch. The argument `prefilled` lists the request
 // that each slot already contains, and may be nil.
-func (w *worker) fill(batch Batch, size int, requests, prefilled []*request) []*request {
+func (w *worker) fill(batch backend.Batch, size int, requests, prefilled []*request) []*request {
 	var filled []*request
 	for _, req := range requests {
 		if w.dropIfCancelled(req, time.Now()) {
@@ -213,7 +214,7 @@ func (w *worker) fill(batch Batch, size int, requests, prefilled []*request) []*
 }
 
 // fillSample writes a request's input into slot `at` of a batch, and records how long that took.
-func (w *worker) fillSample(req *request, batch Batch, size, at int) error {
+func (w *worker) fillSample(req *request, batch backend.Batch, size, at int) error {
 	start := time.Now()
 	err := w.guard(func() error { return w.fillSlots(req.task, slotsOf(batch, size, at)) })
 	req.fillTime = time.Since(start)
@@ -229,7 +230,7 @@ func (w *worker) fillSlots(task Task, slots [][]byte) error {
 }
 
 // retry reruns a failed batch sample by sample, so that one bad sample does not fail the others.
-func (w *worker) retry(batch Batch, size int, requests []*request) {
+func (w *worker) retry(batch backend.Batch, size int, requests []*request) {
 	for at, req := range requests {
 		if w.dropIfCancelled(req, time.Now()) {
 			continue
@@ -262,11 +263,11 @@ func (w *worker) runSingle(req *request, sample [][]byte) error {
 
 // runBatch runs a batch and reports the run time to the scheduler. The batch uses all threads if the scheduler has
 // allowed this and the other workers are still idle.
-func (w *worker) runBatch(batch Batch, size int, requests []*request) (outs []decode.Output, err error) {
+func (w *worker) runBatch(batch backend.Batch, size int, requests []*request) (outs []decode.Output, err error) {
 	start := time.Now()
 	ranParallel := false
 	err = w.guard(func() error {
-		parallel, ok := batch.(ParallelBatch)
+		parallel, ok := batch.(backend.ParallelBatch)
 		mayRunParallel := ok && w.threads != schedule.Serial
 		required := w.threads == schedule.ParallelRequired
 		if mayRunParallel && w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields(), required) {
@@ -325,7 +326,7 @@ func batchSizeFor(n int, sizes []int) int {
 
 // slotsOf returns the part of each input tensor that belongs to one sample. The argument `at` is the sample's index in
 // the batch.
-func slotsOf(batch Batch, size, at int) [][]byte {
+func slotsOf(batch backend.Batch, size, at int) [][]byte {
 	inputs := batch.Inputs()
 	slots := make([][]byte, len(inputs))
 	for i, in := range inputs {
@@ -336,7 +337,7 @@ func slotsOf(batch Batch, size, at int) [][]byte {
 }
 
 // clearSlots zeroes the unused slots of a batch, so that stale images from an earlier batch are not processed again.
-func clearSlots(batch Batch, size, from int) {
+func clearSlots(batch backend.Batch, size, from int) {
 	for at := from; at < size; at++ {
 		for _, slot := range slotsOf(batch, size, at) {
 			clear(slot)

@@ -9,6 +9,7 @@ type Device struct {
 	Provider string // cpu, cuda, webgpu or openvino
 	Name     string // as the driver reports it, such as "NVIDIA RTX A2000"
 	Driver   string // the driver's name and version; for the CPU, OpenVINO's version or empty
+	Memory   int64  // the size of an accelerator's memory in bytes, or 0 if its driver does not say
 	// Software is true for an adapter that emulates a GPU on the processor, such as lavapipe.
 	Software bool
 	// OpenVINO is true for the CPU of a node that has OpenVINO, which is a second way to use the same cores.
@@ -46,4 +47,13 @@ type DeviceStatus struct {
 	State   DeviceState
 	Since   time.Time // Since is when the device entered its current state.
 	Message string    // Message explains why the device is not ready, and what to do about it.
+}
+
+// Disagreement says that a device computed a model's outputs differently from the CPU, after it had judged frames with
+// that model. The parts that the device passed with the model are suspect.
+type Disagreement struct {
+	Device string // the ID of the device on this node
+	Model  ModelRef
+	Reason string    // Reason describes the difference in one line.
+	At     time.Time // At is when the device lost the model. It stays the same if the disagreement is reported again.
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
@@ -195,7 +196,7 @@ func BenchmarkIdleCPUAfterParallelRun(b *testing.B) {
 	rt, repo := newRuntime(b)
 	m, err := repo.Get("pcb-pair", "")
 	must(b, err)
-	s, err := rt.Open(b.Context(), m, inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
+	s, err := rt.Open(b.Context(), m, backend.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
 	must(b, err)
 	defer func() { must(b, s.Close()) }()
 	batch, err := s.Lease(1)
@@ -204,7 +205,7 @@ func BenchmarkIdleCPUAfterParallelRun(b *testing.B) {
 	least := time.Hour
 	for b.Loop() {
 		for range 10 { // Take the minimum of ten measurements, to exclude unrelated work in the process.
-			_, err := batch.(inference.ParallelBatch).RunParallel()
+			_, err := batch.(backend.ParallelBatch).RunParallel()
 			must(b, err)
 			before := processCPUTime(b)
 			time.Sleep(pause) // Measure the CPU time used during this pause.

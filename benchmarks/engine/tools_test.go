@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -67,10 +68,10 @@ func bareSteps(b *testing.B, r *inspection.Recipe, frame inspection.Image) func(
 
 // bareNetworks returns a baseline for timing the engine: one function for each variant of model m. Each function runs
 // the variant directly on the runtime, n times, with a batch size of 1.
-func bareNetworks(b *testing.B, rt inference.Runtime, m *models.Model, n int) (runs []func()) {
+func bareNetworks(b *testing.B, rt backend.Runtime, m *models.Model, n int) (runs []func()) {
 	b.Helper()
 	for _, variant := range m.Manifest.VariantNames() {
-		s, err := rt.Open(b.Context(), m, inference.OpenOptions{Variant: variant, MaxLeases: 1})
+		s, err := rt.Open(b.Context(), m, backend.OpenOptions{Variant: variant, MaxLeases: 1})
 		must(b, err)
 		batch, err := s.Lease(1)
 		must(b, err)
@@ -168,7 +169,7 @@ func BenchmarkTwelveRegions(b *testing.B) {
 // that of the essential steps alone: decoding, locating the part and running the model.
 func costOverBareSteps(
 	b *testing.B,
-	rt inference.Runtime,
+	rt backend.Runtime,
 	repo *models.Repository,
 	r *inspection.Recipe,
 	frame inspection.Image,

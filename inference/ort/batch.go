@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -15,7 +15,7 @@ import (
 // probeBatchSupport tests whether the model really supports batching, because its declared shapes can be wrong. A model
 // that fails the test is limited to one sample at a time, and Session.Fallbacks gives the reason. An error means that
 // the test could not be run.
-func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, o inference.OpenOptions) error {
+func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, o backend.OpenOptions) error {
 	if s.sizes[len(s.sizes)-1] == 1 {
 		return nil
 	}
@@ -88,7 +88,7 @@ func isConstant(m models.Manifest, input string) bool {
 
 // probeBatchOfTwo tests whether the graph supports batching: an image must give the same result alone and in a batch of
 // two. It returns "" on success, and otherwise the reason for the failure.
-func (s *Session) probeBatchOfTwo(ctx context.Context, o inference.OpenOptions) (reason string, err error) {
+func (s *Session) probeBatchOfTwo(ctx context.Context, o backend.OpenOptions) (reason string, err error) {
 	two, err := s.newWarmUpBatch(2)
 	// OpenVINO already finds out while it compiles that the shapes do not fit.
 	if err != nil && s.target.openVINO != nil && !errors.Is(err, inspection.ErrDeviceLost) {
@@ -124,7 +124,7 @@ func (s *Session) probeBatchOfTwo(ctx context.Context, o inference.OpenOptions) 
 
 // probeRun runs the model on a batch of random pixels. The result `failed` is set if the model cannot run this batch.
 // Unrelated problems, such as cancellation or a lost device, are returned in err.
-func (w *warmUpBatch) probeRun(ctx context.Context, o inference.OpenOptions) (outs []decode.Output, failed, err error) {
+func (w *warmUpBatch) probeRun(ctx context.Context, o backend.OpenOptions) (outs []decode.Output, failed, err error) {
 	w.fillNoise()
 	outs, failed, err = w.schedule(ctx, o, 1)
 	switch {

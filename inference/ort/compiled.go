@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/models"
@@ -192,7 +192,7 @@ func (t *tensors) runCompiled(g *compiledGraph) ([]decode.Output, error) {
 
 // warmOtherRequests runs the warm-up batch in each request that it has not used yet, because a request gets its memory
 // from the system only in its first run.
-func (w *warmUpBatch) warmOtherRequests(ctx context.Context, o inference.OpenOptions) error {
+func (w *warmUpBatch) warmOtherRequests(ctx context.Context, o backend.OpenOptions) error {
 	for i := 1; w.compiled != nil && i < len(w.compiled.all); i++ {
 		w.compiled.rotate()
 		_, failed, err := w.schedule(ctx, o, 1)

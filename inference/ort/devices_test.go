@@ -12,7 +12,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -133,7 +133,7 @@ func TestOpenNeverFallsBack(t *testing.T) {
 		"webgpu:1":   "no such device",
 		"tensorrt:0": "no such provider",
 	} {
-		_, err := r.Open(t.Context(), shipped(t), inference.OpenOptions{Device: id})
+		_, err := r.Open(t.Context(), shipped(t), backend.OpenOptions{Device: id})
 		if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want ErrUnavailable with %q", id, err, want)
 		}

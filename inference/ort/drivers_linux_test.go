@@ -21,7 +21,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 	"golang.org/x/sys/unix"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -73,7 +73,7 @@ func compareWithCPU(t *testing.T, r *Runtime, id string, runs int) {
 	t.Helper()
 	var want []float32
 	for _, device := range []string{provider.CPU, id} {
-		s, err := r.Open(t.Context(), steel(t, 1), inference.OpenOptions{Device: device})
+		s, err := r.Open(t.Context(), steel(t, 1), backend.OpenOptions{Device: device})
 		if err != nil {
 			t.Error(err)
 			return
@@ -263,13 +263,13 @@ func TestDriverOfOpenVINOUsesTheNamedDevice(t *testing.T) {
 	options := map[string]map[string]string{provider.OpenVINO: {"num_of_threads": "1", "precision": "FP32"}}
 	compareWithCPU(t, newRuntime(t, Config{ProviderOptions: options}), "openvino:CPU", 1)
 	r := newRuntime(t, Config{})
-	pair, err := r.Open(t.Context(), shipped(t), inference.OpenOptions{Device: "openvino:CPU"})
+	pair, err := r.Open(t.Context(), shipped(t), backend.OpenOptions{Device: "openvino:CPU"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer pair.Close()
 	for _, id := range []string{"openvino:GPU.9", "openvino:AUTO"} {
-		_, err := r.Open(t.Context(), steel(t, 1), inference.OpenOptions{Device: id})
+		_, err := r.Open(t.Context(), steel(t, 1), backend.OpenOptions{Device: id})
 		if !errors.Is(err, inspection.ErrUnavailable) || !mentions(err, "finds no Intel GPU", "no such device") {
 			t.Errorf("%s: got %v, want ErrUnavailable with the reason", id, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"log"
 	"log/slog"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/models"
 )
@@ -20,7 +20,7 @@ func Example() {
 	check(err)
 	model, err := repo.Get("steel", "")
 	check(err)
-	session, err := runtime.Open(context.Background(), model, inference.OpenOptions{MaxLeases: 1})
+	session, err := runtime.Open(context.Background(), model, backend.OpenOptions{MaxLeases: 1})
 	check(err)
 	defer func() { check(session.Close()) }()
 

@@ -13,7 +13,7 @@ import (
 	"testing/fstest"
 	"unsafe"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -49,7 +49,7 @@ func export(t testing.TB, graph, input string, width, height int, lines ...strin
 }
 
 // run copies the samples into the input of batch b, runs the model and returns its outputs.
-func run(t *testing.T, b inference.Batch, samples ...[]float32) []decode.Output {
+func run(t *testing.T, b backend.Batch, samples ...[]float32) []decode.Output {
 	t.Helper()
 	slab := b.Inputs()[0]
 	values := unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), len(slab)/4)
@@ -105,7 +105,7 @@ func TestScalarOutputIsRejected(t *testing.T) {
 		"scalar-unsaid": `output "a_score" has 0 axes, the decoder yolov8 asks for 3 (output.tensors.output): export the graph so`,
 	} {
 		m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: a_score}}")
-		s, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{MaxLeases: 1})
+		s, err := newRuntime(t, Config{}).Open(t.Context(), m, backend.OpenOptions{MaxLeases: 1})
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid with %s", graph, s, err, want)
 		}
@@ -356,7 +356,7 @@ func TestShippedModelSupportsBatches(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for _, variant := range shipped(t).Manifest.VariantNames() {
-		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), inference.OpenOptions{Variant: variant})
+		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), backend.OpenOptions{Variant: variant})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -391,7 +391,7 @@ func TestBatchProbeReturnsSchedulerError(t *testing.T) {
 	m := export(t, "columns", "x", 2, 6, "output: {decoder: yolov8, tensors: {output: output}}", "batch_sizes: [1, 2]")
 	busy := errors.New("no turn")
 	turns := 0
-	o := inference.OpenOptions{
+	o := backend.OpenOptions{
 		MaxLeases: 1,
 		Warm: func(_ context.Context, _ int, run func() error) error {
 			if turns++; turns == 1 {

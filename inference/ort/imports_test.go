@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/modelimport"
@@ -258,7 +259,7 @@ func TestManifestWithoutCropAreaIsRejected(t *testing.T) {
 		t.Errorf("with tiles: got %v, want a refusal", err)
 	}
 	m = withManifest(m, func(m *models.Manifest) { m.Output.MapArea = nil })
-	_, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{})
+	_, err := newRuntime(t, Config{}).Open(t.Context(), m, backend.OpenOptions{})
 	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "write [2, 2, 30, 30]") {
 		t.Errorf("without map_area: got %v, want ErrInvalid with the area", err)
 	}
@@ -267,7 +268,7 @@ func TestManifestWithoutCropAreaIsRejected(t *testing.T) {
 func TestCoarselyQuantizedScoresAreRejected(t *testing.T) {
 	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), modelimport.Options{}))
 	var coarse *models.ScoreStepError
-	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{}); !errors.As(err, &coarse) {
+	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, backend.OpenOptions{}); !errors.As(err, &coarse) {
 		t.Errorf("got %v, want the step refused", err)
 	}
 }

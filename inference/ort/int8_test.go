@@ -10,7 +10,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/models"
 )
@@ -58,7 +58,7 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 			held++
 			t.Run(e.Name+" "+v.Name, func(t *testing.T) {
 				opened, err := newRuntime(t,
-					Config{}).Open(t.Context(), e.Model, inference.OpenOptions{Variant: v.Name})
+					Config{}).Open(t.Context(), e.Model, backend.OpenOptions{Variant: v.Name})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -84,7 +84,7 @@ func TestGraphVersionLimitsMatchRuntime(t *testing.T) {
 	} {
 		for more, want := range []bool{true, false} {
 			graph := c.graph(uint64(more))
-			_, err := r.Open(t.Context(), withGraph(t, shipped(t), graph), inference.OpenOptions{MaxLeases: 1})
+			_, err := r.Open(t.Context(), withGraph(t, shipped(t), graph), backend.OpenOptions{MaxLeases: 1})
 			if err == nil {
 				t.Fatalf("%s: the manifest of another graph was taken", c.name)
 			}

@@ -3,7 +3,7 @@ package ort
 import (
 	"testing"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 )
 
 func TestMemoryCountsOnlyTensorsThatWereUsed(t *testing.T) {
@@ -18,7 +18,7 @@ func TestMemoryCountsOnlyTensorsThatWereUsed(t *testing.T) {
 		t.Errorf("a batch counts as %d bytes, want at least its input's %d", one, input)
 	}
 	first.Release()
-	batches := []inference.Batch{lease(t, s, 1), lease(t, s, 1), lease(t, s, 1)}
+	batches := []backend.Batch{lease(t, s, 1), lease(t, s, 1), lease(t, s, 1)}
 	leased := tensorBytes()
 	for _, b := range batches {
 		b.Release()

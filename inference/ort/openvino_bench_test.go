@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
@@ -42,7 +42,7 @@ func BenchmarkRuntimes(b *testing.B) {
 
 func benchmarkVariant(b *testing.B, r *Runtime, m *models.Model, variant string) {
 	cores := max(runtime.NumCPU(), 2)
-	s, err := r.Open(b.Context(), m, inference.OpenOptions{Variant: variant, MaxLeases: cores, IntraOpThreads: cores})
+	s, err := r.Open(b.Context(), m, backend.OpenOptions{Variant: variant, MaxLeases: cores, IntraOpThreads: cores})
 	if err != nil {
 		b.Skip(err)
 	}

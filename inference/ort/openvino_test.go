@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
@@ -31,7 +31,7 @@ func inOpenVINO(m *models.Model, file string, precision models.Precision) *model
 	})
 }
 
-func openWith(t *testing.T, r *Runtime, m *models.Model, o inference.OpenOptions) *Session {
+func openWith(t *testing.T, r *Runtime, m *models.Model, o backend.OpenOptions) *Session {
 	t.Helper()
 	s, err := r.Open(t.Context(), m, o)
 	if err != nil {
@@ -56,8 +56,8 @@ func TestOpenVINOGivesEachWorkerARequestAndTheAnswersOfONNXRuntime(t *testing.T)
 	testenv.Need(t, testenv.LacksOpenVINO())
 	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
 	m := inOpenVINO(steel(t, 1, 2), models.GraphFile, "")
-	reference := openWith(t, r, m, inference.OpenOptions{})
-	s := openWith(t, r, m, inference.OpenOptions{Variant: "ov", MaxLeases: 2, IntraOpThreads: 2})
+	reference := openWith(t, r, m, backend.OpenOptions{})
+	s := openWith(t, r, m, backend.OpenOptions{Variant: "ov", MaxLeases: 2, IntraOpThreads: 2})
 	if s.Device() != provider.CPU || !slices.Equal(s.BatchSizes(), []int{1}) || len(s.Fallbacks()) > 0 {
 		t.Errorf(
 			"got %s, batches of %v and %q; want the CPU and single images",
@@ -77,7 +77,7 @@ func TestOpenVINOGivesEachWorkerARequestAndTheAnswersOfONNXRuntime(t *testing.T)
 	var workers sync.WaitGroup
 	for worker := range uint64(3) {
 		workers.Go(func() {
-			answer := func(b inference.Batch, run func() ([]decode.Output, error)) []float32 {
+			answer := func(b backend.Batch, run func() ([]decode.Output, error)) []float32 {
 				for i := range b.Inputs()[0] {
 					b.Inputs()[0][i] = byte(uint64(i) * (3 + 14*worker) % 61)
 				}
@@ -88,7 +88,7 @@ func TestOpenVINOGivesEachWorkerARequestAndTheAnswersOfONNXRuntime(t *testing.T)
 				}
 				return outs[0].Data
 			}
-			exact, b := lease(t, reference, 1), lease(t, s, 1).(inference.ParallelBatch)
+			exact, b := lease(t, reference, 1), lease(t, s, 1).(backend.ParallelBatch)
 			defer exact.Release()
 			defer b.Release()
 			want := answer(exact, exact.Run)
@@ -110,14 +110,14 @@ func TestOpenVINOComputesInBFloat16OnlyWhereTheProcessorHasIt(t *testing.T) {
 		t.Fatalf("the CPU is %+v, want OpenVINO", r.CPU())
 	}
 	if !r.CPU().BFloat16 {
-		_, err := r.Open(t.Context(), m, inference.OpenOptions{Variant: "ov"})
+		_, err := r.Open(t.Context(), m, backend.OpenOptions{Variant: "ov"})
 		if !errors.Is(err, inspection.ErrUnavailable) || !mentions(err, "needs a processor with bfloat16") {
 			t.Errorf("got %v, want ErrUnavailable with the reason", err)
 		}
 		return
 	}
-	want, _ := noiseScores(openWith(t, r, m, inference.OpenOptions{}), 1)
-	got, err := noiseScores(openWith(t, r, m, inference.OpenOptions{Variant: "ov"}), 1)
+	want, _ := noiseScores(openWith(t, r, m, backend.OpenOptions{}), 1)
+	got, err := noiseScores(openWith(t, r, m, backend.OpenOptions{Variant: "ov"}), 1)
 	if err != nil || slices.Equal(got, want) || !(largestDifference(got, want) < 0.1) {
 		t.Errorf("got %v, %v; want %v with rounding errors", got, err, want)
 	}
@@ -149,7 +149,7 @@ func TestOpenVINORefusesEightBitWeightsWithoutVNNI(t *testing.T) {
 	testenv.Need(t, testenv.LacksOpenVINO())
 	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
 	m := inOpenVINO(eightBits(t, "eight-bits"), models.GraphFile, models.PrecisionInt8)
-	s, err := r.Open(t.Context(), m, inference.OpenOptions{Variant: "ov"})
+	s, err := r.Open(t.Context(), m, backend.OpenOptions{Variant: "ov"})
 	if err == nil {
 		defer s.Close()
 	}
@@ -158,7 +158,7 @@ func TestOpenVINORefusesEightBitWeightsWithoutVNNI(t *testing.T) {
 		t.Errorf("got %v on a processor that saturates: %v", err, saturates)
 	}
 	sevenBits := inOpenVINO(steel(t, 1), "model.int8.onnx", models.PrecisionInt8)
-	openWith(t, r, sevenBits, inference.OpenOptions{Variant: "ov"})
+	openWith(t, r, sevenBits, backend.OpenOptions{Variant: "ov"})
 }
 
 // OpenVINO's GPUs take the same path as this stand-in, which is OpenVINO's CPU under the ID of a GPU.
@@ -166,9 +166,9 @@ func TestOpenVINOCompilesEachBatchSizeForAnAccelerator(t *testing.T) {
 	testenv.Need(t, testenv.LacksOpenVINO())
 	r := newRuntime(t, Config{OpenVINO: testenv.OpenVINO()})
 	m := steel(t, 1, 3)
-	want, _ := noiseScores(openWith(t, r, m, inference.OpenOptions{}), 1)
+	want, _ := noiseScores(openWith(t, r, m, backend.OpenOptions{}), 1)
 	card := device{inspection.Device{ID: "openvino:GPU", Provider: provider.OpenVINO}, openvino.CPU}
-	s, err := r.open(t.Context(), m, r.target(card), inference.OpenOptions{MaxLeases: 3})
+	s, err := r.open(t.Context(), m, r.target(card), backend.OpenOptions{MaxLeases: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func TestOpenVINOCompilesEachBatchSizeForAnAccelerator(t *testing.T) {
 func TestAVariantForOpenVINOSaysHowToInstallIt(t *testing.T) {
 	r := newRuntime(t, Config{})
 	r.openVINO = func() (*openvino.Core, error) { return nil, cudalibs.ErrNotInstalled }
-	_, err := r.Open(t.Context(), inOpenVINO(steel(t, 1), models.GraphFile, ""), inference.OpenOptions{Variant: "ov"})
+	_, err := r.Open(t.Context(), inOpenVINO(steel(t, 1), models.GraphFile, ""), backend.OpenOptions{Variant: "ov"})
 	if !errors.Is(err, inspection.ErrUnavailable) || !mentions(err, "assayd runtime install openvino") {
 		t.Errorf("got %v, want ErrUnavailable with the command", err)
 	}
@@ -230,8 +230,8 @@ func TestOpenVINORunsOddExportsLikeONNXRuntime(t *testing.T) {
 			"type: float32, values: [0.25]}, {name: orig_target_sizes, type: int64, values: [640, 480]}]"),
 	} {
 		m = inOpenVINO(m, models.GraphFile, "")
-		exact := lease(t, openWith(t, r, m, inference.OpenOptions{}), 1)
-		b := lease(t, openWith(t, r, m, inference.OpenOptions{Variant: "ov"}), 1)
+		exact := lease(t, openWith(t, r, m, backend.OpenOptions{}), 1)
+		b := lease(t, openWith(t, r, m, backend.OpenOptions{Variant: "ov"}), 1)
 		for _, dark := range []int{1, 0, 3, 2} {
 			pixels := slices.Repeat([]float32{1}, len(b.Inputs()[0])/4)
 			copy(pixels, slices.Repeat([]float32{0.25}, dark))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -18,13 +18,13 @@ func TestParallelRunMatchesSingleThread(t *testing.T) {
 		t.Skip("loads the real model")
 	}
 	s, err := newRuntime(t,
-		Config{}).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
+		Config{}).Open(context.Background(), shipped(t), backend.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	for _, size := range []int{1, 2} {
-		b, ok := lease(t, s, size).(inference.ParallelBatch)
+		b, ok := lease(t, s, size).(backend.ParallelBatch)
 		if !ok {
 			t.Fatal("a session that was opened with IntraOpThreads leases no ParallelBatch")
 		}
@@ -58,7 +58,7 @@ func TestNoParallelBatchWithoutIntraOpThreads(t *testing.T) {
 	}
 	b := lease(t, open(t, newRuntime(t, Config{}), shipped(t)), 1)
 	defer b.Release()
-	if _, ok := b.(inference.ParallelBatch); ok {
+	if _, ok := b.(backend.ParallelBatch); ok {
 		t.Error("got a ParallelBatch from a session that has no second network")
 	}
 }
@@ -68,7 +68,7 @@ func TestWarmUpsAreScheduled(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	var turns []int
-	o := inference.OpenOptions{
+	o := backend.OpenOptions{
 		MaxLeases:      1,
 		IntraOpThreads: 2,
 		Warm: func(_ context.Context, threads int, run func() error) error {
@@ -124,13 +124,13 @@ func TestOpenVariant(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := newRuntime(t, Config{})
-	s, err := r.Open(context.Background(), m, inference.OpenOptions{Variant: "again"})
+	s, err := r.Open(context.Background(), m, backend.OpenOptions{Variant: "again"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = s.Close()
 	for _, variant := range []string{"noise", "int8"} {
-		_, err := r.Open(context.Background(), m, inference.OpenOptions{Variant: variant})
+		_, err := r.Open(context.Background(), m, backend.OpenOptions{Variant: variant})
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "graph "+variant) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
 		}

@@ -13,7 +13,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
@@ -52,7 +52,7 @@ type Runtime struct {
 	closed   atomic.Bool
 }
 
-var _ inference.Runtime = (*Runtime)(nil)
+var _ backend.Runtime = (*Runtime)(nil)
 
 // environment is ONNX Runtime's process-wide state. It is never unloaded: unloading a library that owns threads and
 // devices can crash.
@@ -150,8 +150,8 @@ func (r *Runtime) Close() error {
 	return nil
 }
 
-// Open implements inference.Runtime.
-func (r *Runtime) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+// Open implements backend.Runtime.
+func (r *Runtime) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	if o.Variant == "" {
 		o.Variant = models.DefaultVariant
 	}
@@ -163,7 +163,7 @@ func (r *Runtime) Open(ctx context.Context, m *models.Model, o inference.OpenOpt
 	return s, nil
 }
 
-func (r *Runtime) open(ctx context.Context, m *models.Model, t target, o inference.OpenOptions) (*Session, error) {
+func (r *Runtime) open(ctx context.Context, m *models.Model, t target, o backend.OpenOptions) (*Session, error) {
 	if r.closed.Load() {
 		return nil, fmt.Errorf("ONNX Runtime: %w", inspection.ErrClosed)
 	}

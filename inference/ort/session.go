@@ -11,7 +11,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -56,7 +56,7 @@ type Session struct {
 	closed bool
 }
 
-var _ inference.Session = (*Session)(nil)
+var _ backend.Session = (*Session)(nil)
 
 // newSession loads graph on one device, and does a warm-up run at every batch size.
 func newSession(
@@ -64,7 +64,7 @@ func newSession(
 	m *models.Model,
 	graph loadedGraph,
 	t target,
-	o inference.OpenOptions,
+	o backend.OpenOptions,
 ) (*Session, error) {
 	s := &Session{
 		manifest: m.Manifest,
@@ -91,7 +91,7 @@ func newSession(
 	return s, nil
 }
 
-func (s *Session) prepare(ctx context.Context, o inference.OpenOptions) error {
+func (s *Session) prepare(ctx context.Context, o backend.OpenOptions) error {
 	load := s.loadNetworks
 	if s.target.openVINO != nil {
 		load = s.loadCompiled
@@ -112,7 +112,7 @@ func (s *Session) prepare(ctx context.Context, o inference.OpenOptions) error {
 }
 
 // loadCompiled is like loadNetworks for OpenVINO. The warm-up compiles the graph for each batch size.
-func (s *Session) loadCompiled(ctx context.Context, o inference.OpenOptions) (err error) {
+func (s *Session) loadCompiled(ctx context.Context, o backend.OpenOptions) (err error) {
 	if err := checkForOpenVINO(s.graph.info); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (s *Session) loadCompiled(ctx context.Context, o inference.OpenOptions) (er
 }
 
 // loadNetworks loads the graph into ONNX Runtime, and finds out which batch sizes it supports.
-func (s *Session) loadNetworks(ctx context.Context, o inference.OpenOptions) error {
+func (s *Session) loadNetworks(ctx context.Context, o backend.OpenOptions) error {
 	if err := s.loadNetwork(s.sizes[0]); err != nil {
 		return err
 	}
@@ -246,7 +246,7 @@ func (s *Session) split() []stage {
 
 // warm prepares the session for batches of the given size. It runs one batch, so that ONNX Runtime plans its memory and
 // reports the real output shapes. It then allocates a pool of tensors for later runs.
-func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) error {
+func (s *Session) warm(ctx context.Context, size int, o backend.OpenOptions) error {
 	first, err := s.newWarmUpBatch(size)
 	if err != nil {
 		return err
@@ -285,17 +285,17 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 	return nil
 }
 
-// BatchSizes implements inference.Session.
+// BatchSizes implements backend.Session.
 func (s *Session) BatchSizes() []int { return s.sizes }
 
-// Device implements inference.Session.
+// Device implements backend.Session.
 func (s *Session) Device() string { return s.target.ID }
 
-// Fallbacks implements inference.Session.
+// Fallbacks implements backend.Session.
 func (s *Session) Fallbacks() []string { return slices.Clone(s.fallbacks) }
 
-// Lease implements inference.Session.
-func (s *Session) Lease(size int) (inference.Batch, error) {
+// Lease implements backend.Session.
+func (s *Session) Lease(size int) (backend.Batch, error) {
 	t, shapes, err := s.beginLease(size)
 	if err != nil {
 		return nil, err
@@ -368,7 +368,7 @@ func (s *Session) destroy() error {
 	return errors.Join(err, s.parallel.destroy())
 }
 
-// Close implements inference.Session. It does not wait for batches that are still in use, because a run may hang.
+// Close implements backend.Session. It does not wait for batches that are still in use, because a run may hang.
 func (s *Session) Close() error {
 	s.mu.Lock()
 	if s.closed {

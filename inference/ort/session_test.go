@@ -12,7 +12,7 @@ import (
 	"testing/fstest"
 	"unsafe"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -69,7 +69,7 @@ func withGraph(t testing.TB, m *models.Model, graph []byte) *models.Model {
 
 func open(t testing.TB, r *Runtime, m *models.Model) *Session {
 	t.Helper()
-	s, err := r.Open(context.Background(), m, inference.OpenOptions{MaxLeases: 2})
+	s, err := r.Open(context.Background(), m, backend.OpenOptions{MaxLeases: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func open(t testing.TB, r *Runtime, m *models.Model) *Session {
 	return s.(*Session)
 }
 
-func lease(t testing.TB, s inference.Session, size int) inference.Batch {
+func lease(t testing.TB, s backend.Session, size int) backend.Batch {
 	t.Helper()
 	b, err := s.Lease(size)
 	if err != nil {
@@ -87,7 +87,7 @@ func lease(t testing.TB, s inference.Session, size int) inference.Batch {
 }
 
 // fillSample fills one sample of the batch with pixels derived from number.
-func fillSample(b inference.Batch, size, at int, number uint64) {
+func fillSample(b backend.Batch, size, at int, number uint64) {
 	slab := b.Inputs()[0]
 	n := len(slab) / size
 	values := unsafe.Slice((*float32)(unsafe.Pointer(&slab[at*n])), n/4)
@@ -200,7 +200,7 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 		t.Skip("loads the real model")
 	}
 	r := newRuntime(t, Config{})
-	s, err := r.Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1})
+	s, err := r.Open(context.Background(), shipped(t), backend.OpenOptions{MaxLeases: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 	_, err = r.Open(
 		context.Background(),
 		shipped(t),
-		inference.OpenOptions{MaxLeases: 1},
+		backend.OpenOptions{MaxLeases: 1},
 	)
 	if !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("open after close: got %v, want ErrClosed", err)
@@ -265,14 +265,14 @@ func TestOpenRejectsInvalidModels(t *testing.T) {
 			m.Inputs[0].Width = 320
 		}),
 	} {
-		s, err := r.Open(context.Background(), m, inference.OpenOptions{MaxLeases: 1})
+		s, err := r.Open(context.Background(), m, backend.OpenOptions{MaxLeases: 1})
 		if !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid", name, s, err)
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := r.Open(ctx, good, inference.OpenOptions{MaxLeases: 1}); !errors.Is(err, context.Canceled) {
+	if _, err := r.Open(ctx, good, backend.OpenOptions{MaxLeases: 1}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: got %v, want context.Canceled", err)
 	}
 }

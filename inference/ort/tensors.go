@@ -7,7 +7,7 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/openvino"
 	"github.com/assay-vision/assay/inspection"
@@ -36,7 +36,7 @@ type tensors struct {
 	usedBytes int64
 }
 
-var _ inference.Batch = (*tensors)(nil)
+var _ backend.Batch = (*tensors)(nil)
 
 // newTensors allocates a batch's inputs, and those outputs whose shapes are known.
 func newTensors(s *Session, size int, shapes []onnx.Shape) (*tensors, error) {
@@ -147,10 +147,10 @@ func asFloats(b []byte) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/4)
 }
 
-// Inputs implements inference.Batch.
+// Inputs implements backend.Batch.
 func (t *tensors) Inputs() [][]byte { return t.slabs }
 
-// Run implements inference.Batch.
+// Run implements backend.Batch.
 func (t *tensors) Run() ([]decode.Output, error) {
 	if t.compiled != nil {
 		return t.runCompiled(t.compiled)
@@ -161,9 +161,9 @@ func (t *tensors) Run() ([]decode.Output, error) {
 // parallelTensors is a batch that can be run either on one thread or on several. Both kinds of run use the same memory.
 type parallelTensors struct{ *tensors }
 
-var _ inference.ParallelBatch = parallelTensors{}
+var _ backend.ParallelBatch = parallelTensors{}
 
-// RunParallel implements inference.ParallelBatch.
+// RunParallel implements backend.ParallelBatch.
 func (t parallelTensors) RunParallel() ([]decode.Output, error) {
 	if t.compiled != nil {
 		return t.runCompiled(t.session.compiledParallel)
@@ -242,7 +242,7 @@ func (t *tensors) dropOwned() {
 	t.owned = t.owned[:0]
 }
 
-// Release implements inference.Batch.
+// Release implements backend.Batch.
 func (t *tensors) Release() {
 	t.dropOwned()
 	t.session.endLease(t)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -38,7 +38,7 @@ func (s *Session) newWarmUpBatch(size int) (*warmUpBatch, error) {
 // out or never started.
 func (w *warmUpBatch) schedule(
 	ctx context.Context,
-	o inference.OpenOptions,
+	o backend.OpenOptions,
 	threads int,
 ) (outs []decode.Output, failed, err error) {
 	result := make(chan error, 1)

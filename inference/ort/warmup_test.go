@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -28,7 +28,7 @@ func steel(t testing.TB, sizes ...int) *models.Model {
 }
 
 // noiseScores runs a batch of noise, and returns the first sample's scores.
-func noiseScores(s inference.Session, size int) ([]float32, error) {
+func noiseScores(s backend.Session, size int) ([]float32, error) {
 	b, err := s.Lease(size)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func TestCUDAHasANetworkForEachBatchSize(t *testing.T) {
 	}
 	cuda := r.target(unusableProvider(provider.CUDA, ""))
 	cuda.device = r.lookUp(provider.CPU)
-	s, err := r.open(t.Context(), m, cuda, inference.OpenOptions{Variant: models.DefaultVariant, MaxLeases: 1})
+	s, err := r.open(t.Context(), m, cuda, backend.OpenOptions{Variant: models.DefaultVariant, MaxLeases: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestOpenEndsWhenAWarmUpIsGivenUp(t *testing.T) {
 			late = run
 			return inspection.ErrDeviceLost
 		}
-		_, err := r.Open(t.Context(), steel(t, 1, 2), inference.OpenOptions{Warm: warm})
+		_, err := r.Open(t.Context(), steel(t, 1, 2), backend.OpenOptions{Warm: warm})
 		if !errors.Is(err, inspection.ErrDeviceLost) || errors.Is(err, inspection.ErrInvalid) || n != givenUp+1 {
 			t.Fatalf("run %d: got %v after %d runs, want ErrDeviceLost at once", givenUp, err, n)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	outputs "github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -25,7 +26,7 @@ const simulatedDevice = "simulated:0"
 // withSimulatedGPU replaces the node's devices with a simulated GPU that runs one batch at a time. With
 // ASSAY_FAILPOINT=gpu:50ms+5ms, a batch takes 50 ms plus 5 ms per sample. The results are really computed on the CPU.
 // A third duration, as in gpu:40ms+5ms+10ms, is the time to copy one sample into a batch.
-func withSimulatedGPU(r inference.Runtime, config *inference.DeviceConfig) inference.Runtime {
+func withSimulatedGPU(r backend.Runtime, config *inference.DeviceConfig) backend.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
 		return r
@@ -53,16 +54,16 @@ func withSimulatedGPU(r inference.Runtime, config *inference.DeviceConfig) infer
 }
 
 type simulatedGPU struct {
-	inference.Runtime
+	backend.Runtime
 	overhead, perSample, perCopy time.Duration
 	running                      sync.Mutex
 }
 
-func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	if o.Device != simulatedDevice {
 		return g.Runtime.Open(ctx, m, o)
 	}
-	o.Device = inference.CPU
+	o.Device = backend.CPU
 	session, err := g.Runtime.Open(ctx, m, o)
 	if err != nil {
 		return nil, err
@@ -71,13 +72,13 @@ func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o inference.Op
 }
 
 type simulatedSession struct {
-	inference.Session
+	backend.Session
 	gpu *simulatedGPU
 }
 
 func (simulatedSession) Device() string { return simulatedDevice }
 
-func (s simulatedSession) Lease(size int) (inference.Batch, error) {
+func (s simulatedSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func (s simulatedSession) Lease(size int) (inference.Batch, error) {
 }
 
 type simulatedBatch struct {
-	inference.Batch
+	backend.Batch
 	gpu  *simulatedGPU
 	size int
 }

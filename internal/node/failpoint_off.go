@@ -4,6 +4,7 @@ package node
 
 import (
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
@@ -11,9 +12,9 @@ import (
 func withFailpoint(s pipeline.Store) pipeline.Store { return s }
 
 // withSleep returns r unchanged in production builds. Test builds use this hook to slow models down.
-func withSleep(r inference.Runtime) inference.Runtime { return r }
+func withSleep(r backend.Runtime) backend.Runtime { return r }
 
 // withSimulatedGPU returns r unchanged in production builds. Test builds use this hook to simulate a GPU.
-func withSimulatedGPU(r inference.Runtime, _ *inference.DeviceConfig) inference.Runtime {
+func withSimulatedGPU(r backend.Runtime, _ *inference.DeviceConfig) backend.Runtime {
 	return r
 }

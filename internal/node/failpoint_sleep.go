@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	outputs "github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/models"
 )
@@ -27,7 +27,7 @@ const throttleFactor = 4
 
 // withSleep adds a delay to each run: ASSAY_FAILPOINT=sleep:40ms adds 40 ms per sample. SIGUSR1 quadruples the delay,
 // SIGUSR2 restores it.
-func withSleep(r inference.Runtime) inference.Runtime {
+func withSleep(r backend.Runtime) backend.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), sleepSpec)
 	if !ok {
 		return r
@@ -52,11 +52,11 @@ func withSleep(r inference.Runtime) inference.Runtime {
 }
 
 type slowRuntime struct {
-	inference.Runtime
+	backend.Runtime
 	perSample atomic.Int64 // perSample is the delay added for each sample of a batch, in nanoseconds.
 }
 
-func (s *slowRuntime) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+func (s *slowRuntime) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	session, err := s.Runtime.Open(ctx, m, o)
 	if err != nil {
 		return nil, err
@@ -65,11 +65,11 @@ func (s *slowRuntime) Open(ctx context.Context, m *models.Model, o inference.Ope
 }
 
 type slowSession struct {
-	inference.Session
+	backend.Session
 	runtime *slowRuntime
 }
 
-func (s slowSession) Lease(size int) (inference.Batch, error) {
+func (s slowSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (s slowSession) Lease(size int) (inference.Batch, error) {
 }
 
 type slowBatch struct {
-	inference.Batch
+	backend.Batch
 	runtime *slowRuntime
 	size    int
 }

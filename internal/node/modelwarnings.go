@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -64,7 +65,7 @@ func (n *Node) readConfirmedModels(ctx context.Context) error {
 func (n *Node) goldenSetWarnings() (warnings []inspection.Problem) {
 	lacking := n.catalog.WithoutGoldenGoodPart()
 	for _, m := range n.engine.Models() {
-		if m.Device != "" && m.Device != inference.CPU && slices.Contains(lacking, m.Model) {
+		if m.Device != "" && m.Device != backend.CPU && slices.Contains(lacking, m.Model) {
 			warnings = append(warnings, inspection.Problemf("MODEL_UNCHECKED_ON_DEVICE",
 				"model %s@%s runs on %s, but its golden set has no good part: "+
 					"record one with a good part for a new version (assayd golden)",

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/optimize"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -19,7 +20,7 @@ type variantRunner struct {
 }
 
 func (r variantRunner) CanRun(v replay.Variant) (here, elsewhere bool) {
-	runs := func(d inspection.DeviceStatus) bool { return d.ID == inference.CPU && v.RunsOn(d.Device) }
+	runs := func(d inspection.DeviceStatus) bool { return d.ID == backend.CPU && v.RunsOn(d.Device) }
 	for _, m := range (clusterView{r.node}).Members() {
 		elsewhere = elsewhere || m.Name != r.node.cfg.Name() && slices.ContainsFunc(m.Devices, runs)
 	}
@@ -29,7 +30,7 @@ func (r variantRunner) CanRun(v replay.Variant) (here, elsewhere bool) {
 // cpu returns this node's processor, which the engine always lists.
 func (n *Node) cpu() inspection.Device {
 	all := n.engine.Devices()
-	return all[slices.IndexFunc(all, func(d inspection.DeviceStatus) bool { return d.ID == inference.CPU })].Device
+	return all[slices.IndexFunc(all, func(d inspection.DeviceStatus) bool { return d.ID == backend.CPU })].Device
 }
 
 func (n *Node) newOptimizer(sets *testset.Service, learner *teach.Service) *optimize.Service {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -44,7 +45,7 @@ func openBench(t *Task, env Env) (*bench, error) {
 	return newBench(t, env, rt)
 }
 
-func newBench(t *Task, env Env, rt inference.Runtime) (_ *bench, err error) {
+func newBench(t *Task, env Env, rt backend.Runtime) (_ *bench, err error) {
 	b := &bench{task: t, env: env, files: map[string][]byte{}, tap: &tap{Runtime: rt, model: t.Model}}
 	for name, data := range t.Files {
 		if own, ok := strings.CutPrefix(name, b.folder()+"/"); ok {

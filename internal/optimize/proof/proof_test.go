@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -19,13 +19,13 @@ import (
 var spots = inspection.ModelRef{Name: "spots", Version: "1"}
 
 // withoutOpenVINO runs every variant in ONNX Runtime, which rounds an int8 graph in the same way, and bfloat16 not at all.
-type withoutOpenVINO struct{ inference.Runtime }
+type withoutOpenVINO struct{ backend.Runtime }
 
 func (r withoutOpenVINO) Open(
 	ctx context.Context,
 	m *models.Model,
-	o inference.OpenOptions,
-) (inference.Session, error) {
+	o backend.OpenOptions,
+) (backend.Session, error) {
 	plain := *m
 	plain.Manifest.Variants = nil
 	for _, v := range m.Manifest.Variants {

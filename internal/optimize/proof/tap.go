@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
@@ -15,7 +15,7 @@ import (
 // tap is a runtime that shows each run of one model to an observer, and times it. It needs no lock, because the engine
 // has one worker, and judges one image at a time.
 type tap struct {
-	inference.Runtime
+	backend.Runtime
 	model   inspection.ModelRef
 	observe func(run) error // observe may be nil.
 	// isOn is false while the engine warms a model up, because those runs see no image.
@@ -46,8 +46,8 @@ func (t *tap) medianTime() time.Duration {
 	return t.times[len(t.times)/2]
 }
 
-// Open implements inference.Runtime.
-func (t *tap) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+// Open implements backend.Runtime.
+func (t *tap) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
 	s, err := t.Runtime.Open(ctx, m, o)
 	if err != nil || m.Ref.Name != t.model.Name {
 		return s, err
@@ -56,12 +56,12 @@ func (t *tap) Open(ctx context.Context, m *models.Model, o inference.OpenOptions
 }
 
 type tappedSession struct {
-	inference.Session
+	backend.Session
 	tap *tap
 }
 
-// Lease implements inference.Session.
-func (s *tappedSession) Lease(size int) (inference.Batch, error) {
+// Lease implements backend.Session.
+func (s *tappedSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
@@ -70,12 +70,12 @@ func (s *tappedSession) Lease(size int) (inference.Batch, error) {
 }
 
 type tappedBatch struct {
-	inference.Batch
+	backend.Batch
 	tap  *tap
 	size int
 }
 
-// Run implements inference.Batch.
+// Run implements backend.Batch.
 func (b *tappedBatch) Run() ([]decode.Output, error) {
 	start := plan.ProcessCPUTime()
 	outputs, err := b.Batch.Run()

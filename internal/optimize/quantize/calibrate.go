@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -16,15 +16,15 @@ import (
 // value beyond these ranges. A Calibration is not safe for concurrent use.
 type Calibration struct {
 	network *network
-	session inference.Session
-	batch   inference.Batch
+	session backend.Session
+	batch   backend.Batch
 	spans   []span
 	batches int
 }
 
 // Calibrate starts the calibration of a model's main graph. The error wraps ErrNoConvolution, or is one of
-// inference.Runtime.Open. The caller must close the Calibration.
-func Calibrate(ctx context.Context, rt inference.Runtime, m *models.Model) (*Calibration, error) {
+// backend.Runtime.Open. The caller must close the Calibration.
+func Calibrate(ctx context.Context, rt backend.Runtime, m *models.Model) (*Calibration, error) {
 	file, err := m.Graph()
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func Calibrate(ctx context.Context, rt inference.Runtime, m *models.Model) (*Cal
 		return nil, err
 	}
 	c := &Calibration{network: n, spans: make([]span, len(n.inputs))}
-	if c.session, err = rt.Open(ctx, probe, inference.OpenOptions{}); err != nil {
+	if c.session, err = rt.Open(ctx, probe, backend.OpenOptions{}); err != nil {
 		return nil, err
 	}
 	if c.batch, err = c.session.Lease(c.session.BatchSizes()[0]); err != nil {
@@ -47,7 +47,7 @@ func Calibrate(ctx context.Context, rt inference.Runtime, m *models.Model) (*Cal
 	return c, nil
 }
 
-// Add widens the ranges by one batch of the model's smallest size. The inputs are those of inference.Batch.
+// Add widens the ranges by one batch of the model's smallest size. The inputs are those of backend.Batch.
 func (c *Calibration) Add(inputs [][]byte) error {
 	for i, tensor := range c.batch.Inputs() {
 		copy(tensor, inputs[i])

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
@@ -40,7 +40,7 @@ func floatAndInt8Answers(t *testing.T, float []byte, samples ...[]float32) (want
 	folder["m/1/"+v.File] = &fstest.MapFile{Data: must(calibration.Graph())(t)}
 	folder["m/1/model.yaml"].Data = []byte(manifest + models.VariantsText([]models.Variant{v}))
 	answer := func(variant string) []float32 {
-		session := must(rt.Open(t.Context(), model(), inference.OpenOptions{Variant: variant}))(t)
+		session := must(rt.Open(t.Context(), model(), backend.OpenOptions{Variant: variant}))(t)
 		defer session.Close()
 		batch := must(session.Lease(1))(t)
 		defer batch.Release()

@@ -1,4 +1,6 @@
-package inference
+// Package backend is the interface between the engine and the libraries that run neural networks. It loads no library
+// itself, so the engine and its tests build without one.
+package backend
 
 import (
 	"context"
@@ -23,6 +25,17 @@ type OpenOptions struct {
 	// Variant is the name of a graph in the manifest. The default is models.DefaultVariant. The manifest says which
 	// runtime runs it, and in which precision.
 	Variant string
+	// LaneSize, if it is not 0, opens a lane of an accelerator: a session for this one batch size, which the manifest
+	// need not list. Open fails with inspection.ErrUnavailable if the graph cannot take such a batch, or if it mixes
+	// the samples by design. Open does not compare a batch's outputs with those of single samples, because the engine
+	// verifies every slot of a lane. The caller must make all calls for a lane, from Open to Close, on one locked OS
+	// thread. Only Batch.Release may be called elsewhere.
+	LaneSize int
+	// Bytes gives the session the inputs of models.Manifest.WithByteInputs. The conversion to the graph's own inputs
+	// then runs on the device.
+	Bytes bool
+	// Graphs keeps a graph between the calls that open its lanes, so that the file is read only once. It may be nil.
+	Graphs *GraphCache
 	// MaxLeases is how many batches of each size are expected to be in use at once. Tensors are preallocated for that
 	// many calls to Session.Lease. OpenVINO on the CPU keeps as many copies of the graph, and further runs wait.
 	MaxLeases int
@@ -51,6 +64,17 @@ type Session interface {
 	Fallbacks() []string
 	// Close frees the session as soon as all leased batches have been released. It is safe to call Close twice.
 	Close() error
+}
+
+// Offloaded is a Session that runs on an accelerator.
+type Offloaded interface {
+	Session
+	// DeviceMemory returns how many bytes of the device's memory the session uses. The figure is an estimate if the
+	// driver gives none.
+	DeviceMemory() int64
+	// CPUOperators returns the sorted types of the operators, such as NonZero, that the device's provider leaves to the
+	// CPU although they compute on the image's data.
+	CPUOperators() []string
 }
 
 // Batch contains the tensors for one run of a model.
