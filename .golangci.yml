@@ -199,6 +199,21 @@ linters:
             - "!**/*test/*.go"
           deny:
             - pkg: github.com/yalue/onnxruntime_go
+        # The libraries are siblings, and the code that they share knows neither of them.
+        libraries:
+          files:
+            - "${base-path}/inference/hardware/**"
+            - "${base-path}/inference/openvino/**"
+            - "${base-path}/inference/ort/**"
+            - "${base-path}/inference/session/**"
+            - "!$test"
+          list-mode: lax
+          allow:
+            - github.com/assay-vision/assay/inference/ort/cudalibs
+          deny:
+            - pkg: github.com/assay-vision/assay/inference/openvino
+            - pkg: github.com/assay-vision/assay/inference/ort
+            - pkg: github.com/assay-vision/assay/inference/runtimes
         # memberlist has one home.
         memberlist:
           files:

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
 	"github.com/assay-vision/assay/internal/optimize/proof"
 	"github.com/assay-vision/assay/internal/teach/train"
@@ -23,7 +23,7 @@ func (c Config) start(ctx context.Context, node nodeConfig) (*nodeProcess, error
 	if c.OpenVINO == "" || node.program == c.Before || node.program == c.BeforeFailpoints {
 		return startNodeProcess(ctx, node)
 	}
-	node.env = append(slices.Clone(node.env), ort.OpenVINOEnv+"="+c.OpenVINO)
+	node.env = append(slices.Clone(node.env), runtimes.OpenVINOEnv+"="+c.OpenVINO)
 	node.overrides = append(slices.Clone(node.overrides), "models.providers=[openvino:CPU]")
 	if slices.ContainsFunc(node.env, func(v string) bool { return strings.Contains(v, "=gpu:") }) {
 		return startNodeProcess(ctx, node)
@@ -34,7 +34,7 @@ func (c Config) start(ctx context.Context, node nodeConfig) (*nodeProcess, error
 // startOptimised starts a node with OpenVINO and its default providers, as in a plant that has run `assay models
 // optimize`. The node gets a copy of the workload's model with the int8 variant, and must choose that variant by itself.
 func (c Config) startOptimised(ctx context.Context, node nodeConfig, w *workload) (*nodeProcess, error) {
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (c Config) startOptimised(ctx context.Context, node nodeConfig, w *workload
 	}); err != nil {
 		return nil, err
 	}
-	node.env = append(slices.Clone(node.env), ort.OpenVINOEnv+"="+c.OpenVINO)
+	node.env = append(slices.Clone(node.env), runtimes.OpenVINOEnv+"="+c.OpenVINO)
 	return startWithGraph(ctx, node, `"graph":"`+variant.Name)
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/benchmarks/raw"
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/optimize/proof"
 	"github.com/assay-vision/assay/internal/optimize/quantize"
@@ -61,7 +61,7 @@ nms: {iou: 0.45}
 )
 
 func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, graph func() ([]byte, error)) error {
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

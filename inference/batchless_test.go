@@ -22,7 +22,7 @@ import (
 // ortFixtureRepo returns a repository that contains one of package ort's test graphs as the model "export".
 func ortFixtureRepo(t *testing.T, graph, manifest string) *models.Repository {
 	t.Helper()
-	b, err := os.ReadFile("ort/testdata/" + graph + ".onnx")
+	b, err := os.ReadFile("session/testdata/" + graph + ".onnx")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,20 +21,20 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
 )
 
-func newORT(t testing.TB) *ort.Runtime {
+func newORT(t testing.TB) *runtimes.Runtime {
 	t.Helper()
 	return newLoggedORT(t, slog.New(slog.DiscardHandler))
 }
 
-func newLoggedORT(t testing.TB, log *slog.Logger) *ort.Runtime {
+func newLoggedORT(t testing.TB, log *slog.Logger) *runtimes.Runtime {
 	t.Helper()
-	r, err := ort.New(ort.Config{}, log)
+	r, err := runtimes.New(runtimes.Config{}, log)
 	if err != nil {
 		t.Fatalf("these tests need ONNX Runtime: %v", err)
 	}

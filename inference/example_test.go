@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -26,7 +26,7 @@ func Example() {
 	ctx := context.Background()
 	logger := slog.New(slog.DiscardHandler)
 	metrics := prometheus.NewRegistry()
-	runtime, err := ort.New(ort.Config{}, logger)
+	runtime, err := runtimes.New(runtimes.Config{}, logger)
 	check(err)
 	repo, err := models.Open(models.Shipped())
 	check(err)

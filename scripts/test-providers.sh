@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs inference/ort against real drivers, without a GPU: two Vulkan drivers, OpenVINO's wheel, and the CUDA provider
+# Runs the runtimes against real drivers, without a GPU: two Vulkan drivers, OpenVINO's wheel, and the CUDA provider
 # with NVIDIA's driver library from conda-forge's cuda-compat.
 #
 # The first run downloads 1.7 GB into .tools. CUDA_WHEELS=DIR takes the CUDA wheels from a folder instead.
@@ -33,4 +33,5 @@ if [ ! -d "$ASSAY_TEST_CUDA_DRIVER" ]; then
   mv "$work/cuda-compat" "$ASSAY_TEST_CUDA_DRIVER"
 fi
 
-go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=30m -v -run '^TestDriver' "$@" ./inference/ort
+go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=30m -v -run '^TestDriver' "$@" \
+  ./inference/ort ./inference/runtimes

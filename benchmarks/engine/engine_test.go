@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/synthetic"
@@ -33,9 +33,9 @@ func must(b *testing.B, err error) {
 	}
 }
 
-func newRuntime(b *testing.B) (*ort.Runtime, *models.Repository) {
+func newRuntime(b *testing.B) (*runtimes.Runtime, *models.Repository) {
 	b.Helper()
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	must(b, err)
 	repo, err := models.Open(models.Shipped())
 	must(b, err)

@@ -9,7 +9,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -51,7 +51,7 @@ func Open(dir, name string) (*Model, error) {
 		return nil, err
 	}
 	m.outputs = slices.Compact(slices.Sorted(maps.Values(m.manifest.Output.Tensors)))
-	_, err = ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	_, err = runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	return m, err
 }
 

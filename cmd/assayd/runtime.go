@@ -21,6 +21,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/datadir"
@@ -130,7 +131,7 @@ func (f installFlags) run(cmd *cobra.Command, name string, locate locator) error
 	}
 	if !fits {
 		return fmt.Errorf("there are no wheels of %s for %s on %s: name your own CUDA build in models.onnxruntime, "+
-			"or your own OpenVINO in %s", release.Title(), runtime.GOOS, runtime.GOARCH, ort.OpenVINOEnv)
+			"or your own OpenVINO in %s", release.Title(), runtime.GOOS, runtime.GOARCH, runtimes.OpenVINOEnv)
 	}
 	dir, version, err := locate()
 	if err != nil {

@@ -40,12 +40,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"log/slog"
 	"strconv"
 	"strings"
 
 	onnx "github.com/yalue/onnxruntime_go"
 
+	"github.com/assay-vision/assay/inference/hardware"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -77,19 +78,21 @@ func appendCUDA(o *onnx.SessionOptions, id string, options map[string]string) er
 	return o.AppendExecutionProviderCUDA(c)
 }
 
-func (r *Runtime) cudaDevices() []device {
+// CUDADevices lists NVIDIA's cards. If there is none, it returns a placeholder that says why. Each card is probed with
+// the given provider options.
+func (Library) CUDADevices(h hardware.Host, options map[string]string, log *slog.Logger) []hardware.Device {
 	cards := make([]C.assay_card, C.assay_max_cards)
 	var n, version C.int
 	if status := C.assay_cuda_cards(&cards[0], &n, &version); status != 0 || n == 0 {
-		return []device{unusableProvider(provider.CUDA, cudaDriverProblem(r.host, int(status)))}
+		return []hardware.Device{hardware.Unusable(provider.CUDA, cudaDriverProblem(h, int(status)))}
 	}
-	release := readText(filepath.Join(r.host.root, "sys/module/nvidia/version"))
-	devices := make([]device, n)
+	release := h.NVIDIARelease()
+	devices := make([]hardware.Device, n)
 	for i := range devices {
 		d := &devices[i]
-		d.selector = strconv.Itoa(i)
+		d.Selector = strconv.Itoa(i)
 		d.Device = inspection.Device{
-			ID:       provider.CUDA + ":" + d.selector,
+			ID:       provider.CUDA + ":" + d.Selector,
 			Provider: provider.CUDA,
 			Name:     C.GoString(&cards[i].name[0]),
 			Driver: fmt.Sprintf(
@@ -106,12 +109,12 @@ func (r *Runtime) cudaDevices() []device {
 		case version < minCUDAVersion:
 			d.Problem = "the driver is too old for CUDA 13: install NVIDIA's driver 580 or newer, or use webgpu"
 		default:
-			err := r.probeCUDA(*d)
+			err := Target{Device: *d, Options: options}.probeCUDA()
 			d.Problem = cudaProviderProblem(err)
 			// Warn if CUDA is installed but unusable, as can happen after an upgrade. Automatic device selection would
 			// otherwise switch to WebGPU unnoticed.
 			if errors.Is(err, errCUDARefused) {
-				r.log.Warn("a card cannot be used with CUDA", "device", d.ID, "reason", d.Problem)
+				log.Warn("a card cannot be used with CUDA", "device", d.ID, "reason", d.Problem)
 			}
 		}
 	}
@@ -135,26 +138,26 @@ func hasCUDAKernels(major, minor int) bool {
 
 // cudaDriverProblem returns a message that tells the user why no NVIDIA card was found. The argument `status` is the
 // driver's result code (a CUresult).
-func cudaDriverProblem(h host, status int) string {
+func cudaDriverProblem(h hardware.Host, status int) string {
 	const noDevice, driverMismatch = 100, 803
 	switch status {
 	case C.assay_no_driver:
 		return noNVIDIADriver
 	case 0, noDevice:
-		return cmp.Or(h.accessProblem(), noNVIDIACard)
+		return cmp.Or(h.AccessProblem(), noNVIDIACard)
 	case driverMismatch:
 		return "NVIDIA's kernel module and libcuda.so.1 differ in version: reboot after a driver update"
 	}
-	return cmp.Or(h.accessProblem(), fmt.Sprintf("NVIDIA's driver fails with CUDA error %d: check nvidia-smi", status))
+	return cmp.Or(h.AccessProblem(), fmt.Sprintf("NVIDIA's driver fails with CUDA error %d: check nvidia-smi", status))
 }
 
 // probeCUDA tests whether ONNX Runtime can load its CUDA provider and NVIDIA's libraries. It loads no model.
-func (r *Runtime) probeCUDA(d device) error {
+func (t Target) probeCUDA() error {
 	o, err := onnx.NewSessionOptions()
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.target(d).appendProvider(o), o.Destroy())
+	return errors.Join(t.appendProvider(o), o.Destroy())
 }
 
 // cudaProviderProblem explains why the provider failed to load, or returns "" if err is nil. It matches on the message,

@@ -21,8 +21,8 @@ import (
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
 )
 
-// Locate loads ONNX Runtime in the same way as New, and returns the library's folder and version. Providers such as
-// CUDA must be installed in that folder. The argument `configured` is the path from Config.Library, and may be empty.
+// Locate loads ONNX Runtime in the same way as Load, and returns the library's folder and version. Providers such as
+// CUDA must be installed in that folder. The argument `configured` is the path for Load, and may be empty.
 func Locate(configured string) (dir, version string, err error) {
 	path, version, err := loadEnvironment(configured)
 	if err != nil {

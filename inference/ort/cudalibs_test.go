@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/hardware"
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
 	"github.com/assay-vision/assay/inference/provider"
 )
@@ -34,7 +35,7 @@ func TestPreloadWithoutInstallationDoesNothing(t *testing.T) {
 // ONNX Runtime must never load an outdated CUDA provider library. The test puts a link to an old provider into ONNX
 // Runtime's directory.
 func TestCUDAProviderIsCheckedBeforeItLoads(t *testing.T) {
-	r := newRuntime(t, Config{})
+	library := load(t)
 	dir := t.TempDir()
 	if err := os.Symlink("cuda-1.0-0123abcd/"+cudalibs.Provider, filepath.Join(dir, cudalibs.Provider)); err != nil {
 		t.Fatal(err)
@@ -45,8 +46,9 @@ func TestCUDAProviderIsCheckedBeforeItLoads(t *testing.T) {
 		environment.path = path
 	}
 	setPath(filepath.Join(dir, "libonnxruntime.so.1"))
-	defer setPath(r.Library())
-	if err := r.probeCUDA(unusableProvider(provider.CUDA, "")); !errors.Is(err, errCUDARefused) {
+	defer setPath(library.Path)
+	card := Target{Device: hardware.Unusable(provider.CUDA, "")}
+	if err := card.probeCUDA(); !errors.Is(err, errCUDARefused) {
 		t.Errorf("got %v, want the installation refused", err)
 	}
 }

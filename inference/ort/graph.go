@@ -7,14 +7,13 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	graphs "github.com/assay-vision/assay/models/onnx"
 )
 
-// Graph runs an ONNX graph that this process has built, on the CPU and with the same kernels as a Session. Unlike a
-// Session, it is not hashed, checked against a manifest or warmed up, so it loads much faster. It is safe for
+// Graph runs an ONNX graph that this process has built, on the CPU and with the same kernels as a session. Unlike a
+// session, it is not hashed, checked against a manifest or warmed up, so it loads much faster. It is safe for
 // concurrent use, and each run stays on its caller's thread.
 type Graph struct {
 	session *onnx.DynamicAdvancedSession
@@ -24,7 +23,7 @@ type Graph struct {
 
 // LoadGraph loads a graph that has one input of uint8 or float32, and outputs of float32. The first axis of each must
 // be the batch axis, and the other axes must have fixed sizes. The caller must close the Graph.
-func (r *Runtime) LoadGraph(file []byte) (*Graph, error) {
+func (Library) LoadGraph(file []byte) (*Graph, error) {
 	m, err := models.ReadSelfContained(file)
 	if err != nil {
 		return nil, err
@@ -33,13 +32,13 @@ func (r *Runtime) LoadGraph(file []byte) (*Graph, error) {
 		return nil, fmt.Errorf("%w: the graph has %d inputs, and not one", inspection.ErrInvalid, len(m.Inputs))
 	}
 	settings := runSettings{threads: 1, fastInt8: graphs.Int8CannotSaturate(file, m)}
-	if !settings.fastInt8 { // The exact kernels need the workaround that adapt describes.
+	if !settings.fastInt8 { // The exact kernels need the workaround that session.ReadGraph applies.
 		if file, err = graphs.UnshareWeights(file, m); err != nil {
 			return nil, err
 		}
 	}
 	whole := stage{bytes: file, inputs: namesOf(m.Inputs), outputs: namesOf(m.Outputs)}
-	session, err := r.target(r.lookUp(provider.CPU)).loadStage(whole, settings)
+	session, err := processor.loadStage(whole, settings)
 	if err != nil {
 		return nil, fmt.Errorf("%w: ONNX Runtime cannot run the graph: %w", inspection.ErrInvalid, err)
 	}

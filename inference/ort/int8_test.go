@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"image"
 	"image/png"
-	"math"
 	"slices"
 	"testing"
 
@@ -12,25 +11,19 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/session"
+	"github.com/assay-vision/assay/inference/session/sessiontest"
 	"github.com/assay-vision/assay/models"
 )
-
-// eightBits returns an int8 test model that outputs raw sums of products. Its manifest declares a sigmoid activation,
-// because Assay would otherwise refuse outputs that are quantised so coarsely.
-func eightBits(t *testing.T, graph string) *models.Model {
-	t.Helper()
-	m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: output}}")
-	return withManifest(m, func(m *models.Manifest) { m.Output.Activation = models.ActivationSigmoid })
-}
 
 // Sums of int8 products must not overflow. On CPUs without VNNI instructions, ONNX Runtime's fast kernels clamp the sum
 // of two products to 16 bits. With those kernels, this graph would output 65532.
 func TestInt8AccumulationIsExact(t *testing.T) {
-	s := open(t, newRuntime(t, Config{}), eightBits(t, "eight-bits"))
-	b := lease(t, s, 1)
+	s := open(t, sessiontest.EightBits(t, "eight-bits"))
+	b := sessiontest.Lease(t, s, 1)
 	defer b.Release()
 	const want = 4 * 255 * 127
-	for _, got := range run(t, b, []float32{255, 255, 255, 255})[0].Data {
+	for _, got := range sessiontest.Run(t, b, []float32{255, 255, 255, 255})[0].Data {
 		if got != want {
 			t.Fatalf("four pixels of 255 times 127 are %v, want %d", got, want)
 		}
@@ -57,26 +50,21 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 		for _, v := range e.Model.Manifest.Variants {
 			held++
 			t.Run(e.Name+" "+v.Name, func(t *testing.T) {
-				opened, err := newRuntime(t,
-					Config{}).Open(t.Context(), e.Model, backend.OpenOptions{Variant: v.Name})
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer func() { _ = opened.Close() }()
-				s := opened.(*Session)
-				b := lease(t, s, 1).(*tensors)
-				defer b.Release()
-				exact := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelDisableAll)
-				fast := rawSession(t, s, e.Model, v.Name, onnx.GraphOptimizationLevelEnableAll)
+				single := sessiontest.WithManifest(e.Model, func(m *models.Manifest) { m.BatchSizes = []int{1} })
+				graph := graphOf(t, single, v.Name)
+				file := must(e.Model.VariantGraph(v.Name))
+				ours := openGraph(t, processor, graph)
+				exact := openGraph(t, rawTarget{file, onnx.GraphOptimizationLevelDisableAll}, graph)
+				fast := openGraph(t, rawTarget{file, onnx.GraphOptimizationLevelEnableAll}, graph)
 				for _, p := range e.Model.Manifest.Golden.Images {
-					fillGrey(t, b, e.Model, p)
-					want := answers(t, b, exact)
-					for name, network := range map[string]network{
-						"as the node runs it": b.network,
+					want := answers(t, exact, e.Model, p)
+					for name, s := range map[string]backend.Session{
+						"as the node runs it": ours,
 						"by the fast kernels": fast,
 					} {
-						for i, got := range answers(t, b, network) {
-							if mismatched := furthest(got.Data, want[i].Data); !(mismatched <= roundings[got.Name]) {
+						for i, got := range answers(t, s, e.Model, p) {
+							mismatched := sessiontest.LargestDifference(got.Data, want[i].Data)
+							if !(mismatched <= roundings[got.Name]) {
 								t.Errorf("%s, %s: %s are off by %g, want %g at most",
 									p.Image, name, got.Name, mismatched, roundings[got.Name])
 							}
@@ -91,40 +79,11 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 	}
 }
 
-// rawSession opens a graph directly with ONNX Runtime, bypassing our session options.
-func rawSession(
-	t *testing.T,
-	s *Session,
-	m *models.Model,
-	variant string,
-	level onnx.GraphOptimizationLevel,
-) network {
-	t.Helper()
-	graph, err := m.VariantGraph(variant)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o, err := onnx.NewSessionOptions()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = o.Destroy() }()
-	if err := o.SetGraphOptimizationLevel(level); err != nil {
-		t.Fatal(err)
-	}
-	session, err := onnx.NewDynamicAdvancedSessionWithONNXData(graph, []string{m.Manifest.Inputs[0].Name}, s.outputs, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = session.Destroy() })
-	return network{{session: session}}
-}
-
 // fillGrey fills the input tensor with the grey pixels of golden image p, followed by those of its reference image, if
 // any. Images that are larger than the input are subsampled.
-func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenImage) {
+func fillGrey(t *testing.T, b backend.Batch, m *models.Model, p models.GoldenImage) {
 	t.Helper()
-	rest := b.slabs[0]
+	rest := b.Inputs()[0]
 	for _, name := range []string{p.Image, p.Reference} {
 		if name == "" {
 			continue
@@ -156,27 +115,29 @@ func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenImage) {
 	}
 }
 
-// answers runs the network and returns a copy of the outputs.
-func answers(t *testing.T, b *tensors, network network) []decode.Output {
+// rawTarget loads a file directly with ONNX Runtime, bypassing our changes to the graph and our session options.
+type rawTarget struct {
+	file  []byte
+	level onnx.GraphOptimizationLevel
+}
+
+func (r rawTarget) Load(g *session.Graph, _ backend.OpenOptions) (session.Network, error) {
+	o := must(onnx.NewSessionOptions())
+	defer func() { _ = o.Destroy() }()
+	must(0, o.SetGraphOptimizationLevel(r.level))
+	raw := must(onnx.NewDynamicAdvancedSessionWithONNXData(r.file, g.InputNames(), g.OutputNames(), o))
+	return &network{target: processor, signature: g.Signature, single: chain{{session: raw, release: raw.Destroy}}}, nil
+}
+
+// answers runs a golden image through a session, and returns a copy of the outputs.
+func answers(t *testing.T, s backend.Session, m *models.Model, p models.GoldenImage) []decode.Output {
 	t.Helper()
-	outs, err := b.run(network)
-	if err != nil {
-		t.Fatal(err)
-	}
-	outs = slices.Clone(outs)
+	b := sessiontest.Lease(t, s, 1)
+	defer b.Release()
+	fillGrey(t, b, m, p)
+	outs := slices.Clone(must(b.Run()))
 	for i := range outs {
 		outs[i].Data = slices.Clone(outs[i].Data)
 	}
 	return outs
-}
-
-func furthest(a, b []float32) float64 {
-	if len(a) != len(b) {
-		return math.Inf(1)
-	}
-	mismatched := 0.0
-	for i := range a {
-		mismatched = max(mismatched, math.Abs(float64(a[i])-float64(b[i])))
-	}
-	return mismatched
 }

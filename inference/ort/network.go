@@ -1,51 +1,65 @@
 package ort
 
 import (
-	"fmt"
-	"slices"
+	"errors"
 
-	onnx "github.com/yalue/onnxruntime_go"
-
+	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/inference/session"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
 )
 
-var _ inspection.NetworkRuntime = (*Runtime)(nil)
-
-// OpenNetwork implements inspection.NetworkRuntime, on the CPU.
-func (r *Runtime) OpenNetwork(graph []byte) (inspection.Network, map[string]string, error) {
-	file, err := models.ReadSelfContained(graph)
-	if err != nil {
-		return nil, nil, err
-	}
-	info := models.InfoOf(file)
-	if len(info.Inputs) != 1 || len(info.Outputs) != 1 {
-		return nil, nil, fmt.Errorf("the graph has %d inputs and %d outputs, and not one of each",
-			len(info.Inputs), len(info.Outputs))
-	}
-	cpu := r.target(r.lookUp(provider.CPU))
-	inputs := []string{info.Inputs[0].Name}
-	outputs := []string{info.Outputs[0].Name}
-	session, err := cpu.loadStage(stage{bytes: graph, inputs: inputs, outputs: outputs}, runSettings{threads: 1})
-	if err != nil {
-		return nil, nil, err
-	}
-	return func(input []float32, shape ...int64) ([]float32, []int64, error) {
-		in, err := onnx.NewTensor(shape, input)
-		if err != nil {
-			return nil, nil, err
-		}
-		defer func() { _ = in.Destroy() }()
-		outs := []onnx.Value{nil}
-		if err := session.Run([]onnx.Value{in}, outs); err != nil {
-			return nil, nil, err
-		}
-		defer func() { _ = outs[0].Destroy() }()
-		out, ok := outs[0].(*onnx.Tensor[float32])
-		if !ok {
-			return nil, nil, fmt.Errorf("output %s is not float32", outputs[0])
-		}
-		return slices.Clone(out.GetData()), out.GetShape(), nil
-	}, file.Metadata, nil
+// network implements session.Network with the Go binding. All batch sizes share one copy of the model.
+type network struct {
+	target    Target
+	signature session.Signature
+	weights   inspection.MemoryCost
+	single    chain // single runs on the caller's thread alone.
+	// parallel is a copy of the model that uses several threads for each run. It may be nil.
+	parallel chain
+	// affinity pins the threads of the parallel copy to CPU cores. It may be nil.
+	affinity *cpuAffinity
 }
+
+// Load implements session.Target.
+func (t Target) Load(g *session.Graph, o backend.OpenOptions) (_ session.Network, err error) {
+	n := &network{target: t, signature: g.Signature}
+	stages := t.stagesOf(g)
+	if n.single, err = n.load(stages, runSettings{threads: 1, fastInt8: g.FastInt8}); err != nil {
+		return nil, err
+	}
+	if o.IntraOpThreads > 1 && t.Provider == provider.CPU {
+		n.affinity = newCPUAffinity(o.IntraOpThreads)
+		settings := runSettings{threads: o.IntraOpThreads, affinity: n.affinity, fastInt8: g.FastInt8}
+		if n.parallel, err = n.load(stages, settings); err != nil {
+			return nil, errors.Join(err, n.Close())
+		}
+	}
+	return n, nil
+}
+
+// load loads one copy of the model, and counts its weights.
+func (n *network) load(stages []stage, settings runSettings) (chain, error) {
+	for _, stage := range stages {
+		if stage.isShared() {
+			n.weights.Shared += int64(len(stage.bytes))
+		} else {
+			n.weights.Own += int64(len(stage.bytes))
+		}
+	}
+	return n.target.newChain(stages, settings)
+}
+
+// Traits implements session.Network.
+func (n *network) Traits() session.Traits {
+	return session.Traits{Parallel: n.parallel != nil, WarmUps: 1}
+}
+
+// Keep implements session.Network.
+func (*network) Keep([]int) error { return nil }
+
+// Memory implements session.Network.
+func (n *network) Memory() inspection.MemoryCost { return n.weights }
+
+// Close implements session.Network.
+func (n *network) Close() error { return errors.Join(n.single.destroy(), n.parallel.destroy()) }

@@ -10,32 +10,22 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference/openvino"
+	"github.com/assay-vision/assay/inference/hardware"
 	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/inference/session"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
 )
 
-// target is a device together with the settings for creating sessions on it.
-type target struct {
-	device
-	options map[string]string // validated provider options
-	// networkPerSize gives each batch size its own ONNX Runtime session, because CUDA replans its convolutions whenever
-	// an input's shape changes (onnxruntime issue 23006).
-	networkPerSize bool
-	// openVINO runs the graph in place of ONNX Runtime, unless it is nil.
-	openVINO *openvino.Core
-	// precision is the variant's, if the variant asks for OpenVINO.
-	precision models.Precision
+// Target is a device together with the settings for creating sessions on it. The library must have been loaded.
+type Target struct {
+	hardware.Device
+	Options map[string]string // validated provider options
 }
 
-func (r *Runtime) target(d device) target {
-	return target{
-		device:         d,
-		options:        r.options[d.Provider],
-		networkPerSize: d.Provider == provider.CUDA,
-	}
-}
+var _ session.Target = Target{}
+
+// processor is the target for graphs that always run on the CPU.
+var processor = Target{Device: hardware.Device{Device: inspection.Device{ID: provider.CPU, Provider: provider.CPU}}}
 
 // runSettings contains the threading and kernel settings of an ONNX Runtime session.
 type runSettings struct {
@@ -46,7 +36,7 @@ type runSettings struct {
 
 // loadStage creates an ONNX Runtime session for a stage, which is all or part of a model's graph. Each session has its
 // own threads and its own optimised copy of the weights.
-func (t target) loadStage(s stage, how runSettings) (*onnx.DynamicAdvancedSession, error) {
+func (t Target) loadStage(s stage, how runSettings) (*onnx.DynamicAdvancedSession, error) {
 	options, err := t.sessionOptions(how.threads, how.affinity, how.fastInt8)
 	if err != nil {
 		return nil, t.markLost(err)
@@ -66,7 +56,7 @@ func (t target) loadStage(s stage, how runSettings) (*onnx.DynamicAdvancedSessio
 // kernels. On a CPU without VNNI instructions, the default kernels are 1.4 times faster, but their sums saturate with
 // 8-bit weights. Omitting the setting also speeds up depthwise convolutions, and saves 4 of 30 ms for a model that
 // Assay trained.
-func (t target) sessionOptions(threads int, affinity *cpuAffinity, fastInt8 bool) (*onnx.SessionOptions, error) {
+func (t Target) sessionOptions(threads int, affinity *cpuAffinity, fastInt8 bool) (*onnx.SessionOptions, error) {
 	o, err := onnx.NewSessionOptions()
 	if err != nil {
 		return nil, err
@@ -107,13 +97,13 @@ func (t target) sessionOptions(threads int, affinity *cpuAffinity, fastInt8 bool
 }
 
 // appendProvider adds the device's execution provider to the session options.
-func (t target) appendProvider(o *onnx.SessionOptions) error {
-	options := maps.Clone(t.options)
+func (t Target) appendProvider(o *onnx.SessionOptions) error {
+	options := maps.Clone(t.Options)
 	switch t.Provider {
 	case provider.CUDA:
-		return appendCUDA(o, t.selector, options)
+		return appendCUDA(o, t.Selector, options)
 	case provider.WebGPU:
-		return appendWebGPU(o, t.selector, options)
+		return appendWebGPU(o, t.Selector, options)
 	}
 	return nil
 }
@@ -132,14 +122,12 @@ func lossMessages(name string) []string {
 			"unspecified launch failure", "launch timed out", "uncorrectable", "context is destroyed",
 			"busy or unavailable", "CUDA failure 999", "cudaErrorUnknown", "_STATUS_EXECUTION_FAILED",
 		}
-	case provider.OpenVINO: // After a GPU has been reset, OpenCL returns CL_OUT_OF_RESOURCES.
-		return []string{"CL_OUT_OF_RESOURCES", "CL_DEVICE_NOT_AVAILABLE", "ZE_RESULT_ERROR_DEVICE_LOST"}
 	}
 	return nil
 }
 
 // markLost wraps err in inspection.ErrDeviceLost if its message indicates a lost device.
-func (t target) markLost(err error) error {
+func (t Target) markLost(err error) error {
 	if err != nil && mentions(err, lossMessages(t.Provider)...) {
 		return fmt.Errorf("%w: %w", inspection.ErrDeviceLost, briefError{err})
 	}

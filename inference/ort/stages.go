@@ -8,6 +8,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/inference/session"
 	"github.com/assay-vision/assay/models"
 	graphs "github.com/assay-vision/assay/models/onnx"
 )
@@ -31,22 +32,24 @@ func (s stage) isShared() bool { return s.digest != models.Fingerprint{} }
 // that runs the backbone at two scales has each shared stage twice, and both use the same session.
 //
 // On a GPU the graph stays whole, because tensors would be copied to the host and back between stages.
-func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
-	whole := []stage{{bytes: g.bytes, inputs: inputs, outputs: outputs}}
-	file := g.info.File
+func (t Target) stagesOf(g *session.Graph) []stage {
+	inputs := g.InputNames()
+	outputs := g.OutputNames()
+	whole := []stage{{bytes: g.Bytes, inputs: inputs, outputs: outputs}}
+	file := g.Info.File
 	backbone, ok := file.Backbone()
-	if !ok || t.Provider != provider.CPU || len(g.casts) > 0 || !slices.Equal(inputs, namesOf(file.Inputs)) {
+	if !ok || t.Provider != provider.CPU || g.CastsOutputs() || !slices.Equal(inputs, namesOf(file.Inputs)) {
 		return whole
 	}
 	var stages []stage
 	addOwn := func(from, to []graphs.Tensor) {
-		part, isComplete := graphs.Extract(g.bytes, from, to)
+		part, isComplete := graphs.Extract(g.Bytes, from, to)
 		ok = ok && isComplete
 		stages = append(stages, stage{bytes: part, inputs: namesOf(from), outputs: namesOf(to), passed: to})
 	}
 	addShared := func(from, to []graphs.Tensor) {
 		for i := range from {
-			part, isComplete := graphs.ExtractShared(g.bytes, from[i], to[i])
+			part, isComplete := graphs.ExtractShared(g.Bytes, from[i], to[i])
 			ok = ok && isComplete
 			digest := models.FingerprintOf(part)
 			stages = append(
@@ -82,9 +85,9 @@ func namesOf(tensors []graphs.Tensor) (names []string) {
 	return names
 }
 
-// network is a model that is ready to run. It lists the loaded stages of the model's graph in the order in which they
-// run.
-type network []loadedStage
+// chain is one copy of a model that is ready to run. It lists the loaded stages of the model's graph in the order in
+// which they run.
+type chain []loadedStage
 
 type loadedStage struct {
 	session *onnx.DynamicAdvancedSession
@@ -93,7 +96,7 @@ type loadedStage struct {
 	release func() error
 }
 
-func (t target) newNetwork(stages []stage, settings runSettings) (n network, err error) {
+func (t Target) newChain(stages []stage, settings runSettings) (n chain, err error) {
 	for _, s := range stages {
 		loaded := loadedStage{inputs: s.inputs, passed: s.passed}
 		load := func() (*onnx.DynamicAdvancedSession, error) { return t.loadStage(s, settings) }
@@ -120,7 +123,7 @@ var betweenStages = sync.Pool{New: func() any { return new([]float32) }}
 
 // run passes a batch of the given size through each stage in turn. ONNX Runtime allocates every element of outputs that
 // is nil.
-func (n network) run(size int, inputs, outputs []onnx.Value) error {
+func (n chain) run(size int, inputs, outputs []onnx.Value) error {
 	if len(n) == 1 {
 		return n[0].session.Run(inputs, outputs)
 	}
@@ -160,7 +163,7 @@ func (n network) run(size int, inputs, outputs []onnx.Value) error {
 	return n[len(n)-1].session.Run(inputs, outputs)
 }
 
-func (n network) destroy() (err error) {
+func (n chain) destroy() (err error) {
 	for _, s := range n {
 		err = errors.Join(err, s.release())
 	}
@@ -201,11 +204,11 @@ func (s *sharedSessions) acquire(
 	}
 	shared.users++
 	s.mu.Unlock()
-	session, err := shared.get()
+	loaded, err := shared.get()
 	if err != nil {
 		return nil, errors.Join(err, s.release(key))
 	}
-	return session, nil
+	return loaded, nil
 }
 
 // release drops a reference to a shared session, and frees the session when no users remain.
@@ -218,8 +221,8 @@ func (s *sharedSessions) release(key backboneKey) error {
 		delete(s.byKey, key)
 	}
 	s.mu.Unlock()
-	if session, err := shared.get(); last && err == nil {
-		return session.Destroy()
+	if loaded, err := shared.get(); last && err == nil {
+		return loaded.Destroy()
 	}
 	return nil
 }

@@ -9,19 +9,14 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/session/sessiontest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/internal/teach/graph/graphtest"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // taughtModel returns an anomaly model like those from "assay teach", but with random data. If hiddenKey is not empty,
 // that key in the graph's metadata is misspelt, so that the runtime does not see it.
@@ -45,16 +40,16 @@ func taughtModel(t *testing.T, e graph.Extractor, hiddenKey string) *models.Mode
 		"m/1/model.yaml": {Data: e.Manifest(models.DecodeFull, 2, 0, nil)},
 	}
 	m := must(must(models.Open(models.Root{Name: t.Name(), FS: files})).Get("m", "1"))
-	return withManifest(m, func(m *models.Manifest) { m.BatchSizes = []int{1, 2} })
+	return sessiontest.WithManifest(m, func(m *models.Manifest) { m.BatchSizes = []int{1, 2} })
 }
 
 // firstAnswer returns the outputs for the first sample of a batch of noise.
-func firstAnswer(t *testing.T, s *Session, size int) (values []float32) {
-	b := lease(t, s, size)
+func firstAnswer(t *testing.T, s backend.Session, size int) (values []float32) {
+	b := sessiontest.Lease(t, s, size)
 	defer b.Release()
 	must(rand.NewChaCha8([32]byte{}).Read(b.Inputs()[0]))
 	for _, o := range must(b.Run()) {
-		values = append(values, part(o, 0)...)
+		values = append(values, sessiontest.Part(o, 0)...)
 	}
 	return values
 }
@@ -63,7 +58,6 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 	if testing.Short() {
 		t.Skip("loads models")
 	}
-	r := newRuntime(t, Config{})
 	dino := must(graph.ReadDINO(graphtest.Backbone(t)))
 	for name, square := range map[string]graph.Extractor{
 		"standard":              {},
@@ -89,11 +83,11 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 				inspection.Size{Width: 9, Height: 9},
 				[]inspection.Box{{X2: 3, Y2: 3}},
 			)
-			var sessions []*Session
+			var sessions []backend.Session
 			chunks := map[string][]byte{}
 			for _, e := range []graph.Extractor{square, wide} {
 				m := taughtModel(t, e, "")
-				sessions = append(sessions, open(t, r, m))
+				sessions = append(sessions, open(t, m))
 				maps.Copy(chunks, must(m.Chunks()))
 			}
 			maps.DeleteFunc(
@@ -111,8 +105,8 @@ func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
 			got := firstAnswer(t, sessions[1], 1)
 			// Without the first key, the graph runs whole. Without the second, only its first stage is shared.
 			for _, key := range []string{onnx.BackboneKey, `"Second"`} {
-				other := open(t, r, taughtModel(t, wide, key))
-				if d := furthest(got, firstAnswer(t, other, 1)); !(d < 1e-5) {
+				other := open(t, taughtModel(t, wide, key))
+				if d := sessiontest.LargestDifference(got, firstAnswer(t, other, 1)); !(d < 1e-5) {
 					t.Errorf("the scores differ by %g from those of the graph without %s", d, key)
 				}
 				must(0, other.Close())

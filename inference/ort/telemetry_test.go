@@ -11,7 +11,7 @@ import (
 func TestIntegrationTelemetryIsOff(t *testing.T) {
 	const child = "ASSAY_TEST_TELEMETRY"
 	if os.Getenv(child) != "" {
-		_ = newRuntime(t, Config{}).Close()
+		load(t)
 		return
 	}
 	home := t.TempDir()

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"syscall"
 
 	onnx "github.com/yalue/onnxruntime_go"
 
+	"github.com/assay-vision/assay/inference/hardware"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -61,48 +61,42 @@ var dawnAdapterCount = sync.OnceValues(func() (int, error) {
 	return strconv.Atoi(match[1])
 })
 
-func (r *Runtime) webGPUDevices() []device {
+// WebGPUDevices lists Vulkan's adapters. If none is a GPU, a placeholder says why. An adapter that emulates a GPU is
+// usable only with allowSoftware.
+func (l Library) WebGPUDevices(h hardware.Host, allowSoftware bool) []hardware.Device {
 	const remedy = "use the library that comes with Assay (models.onnxruntime)"
-	if !versionAtLeast(r.version, minWebGPUVersion) {
-		problem := fmt.Sprintf("ONNX Runtime %s is older than %s: %s", r.version, minWebGPUVersion, remedy)
-		return []device{unusableProvider(provider.WebGPU, problem)}
+	if !versionAtLeast(l.Version, minWebGPUVersion) {
+		problem := fmt.Sprintf("ONNX Runtime %s is older than %s: %s", l.Version, minWebGPUVersion, remedy)
+		return []hardware.Device{hardware.Unusable(provider.WebGPU, problem)}
 	}
 	adapters, ok := vulkanAdapters()
 	if !ok {
-		return []device{unusableProvider(provider.WebGPU, "there is no Vulkan loader: install libvulkan1, and "+
-			vulkanDrivers)}
+		return []hardware.Device{
+			hardware.Unusable(provider.WebGPU, "there is no Vulkan loader: install libvulkan1, and "+
+				vulkanDrivers),
+		}
 	}
-	var devices []device
+	var devices []hardware.Device
 	if len(adapters) > 0 {
 		accepted, err := dawnAdapterCount()
 		if err != nil {
 			problem := fmt.Sprintf("this ONNX Runtime has no usable WebGPU (%s): %s", firstLine(err), remedy)
-			return []device{unusableProvider(provider.WebGPU, problem)}
+			return []hardware.Device{hardware.Unusable(provider.WebGPU, problem)}
 		}
-		devices = adapterDevices(adapters, accepted, r.config.AllowSoftware)
-		if !mayGenerateCode() {
+		devices = adapterDevices(adapters, accepted, allowSoftware)
+		if !hardware.MayGenerateCode() {
 			refuseSoftwareAdapters(devices)
 		}
 	}
-	if problem := missingGPUProblem(r.host, adapters); problem != "" {
-		devices = slices.Insert(devices, 0, unusableProvider(provider.WebGPU, problem))
+	if problem := missingGPUProblem(h, adapters); problem != "" {
+		devices = slices.Insert(devices, 0, hardware.Unusable(provider.WebGPU, problem))
 	}
 	return devices
 }
 
-// mayGenerateCode reports whether this process may make memory executable. Assay's systemd unit does not allow it to.
-func mayGenerateCode() bool {
-	page, err := syscall.Mmap(-1, 0, 1, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = syscall.Munmap(page) }()
-	return syscall.Mprotect(page, syscall.PROT_READ|syscall.PROT_EXEC) == nil
-}
-
 // refuseSoftwareAdapters marks emulated GPUs as unusable. Call it if the process is forbidden to make memory
 // executable, because their JIT compilers would then crash it.
-func refuseSoftwareAdapters(devices []device) {
+func refuseSoftwareAdapters(devices []hardware.Device) {
 	for i, d := range devices {
 		if d.Software && d.Problem == "" {
 			devices[i].Problem = "a software adapter generates code, which this process may not: " +
@@ -115,15 +109,15 @@ const vulkanDrivers = "mesa-vulkan-drivers (Intel, AMD) or NVIDIA's driver"
 
 // missingGPUProblem explains why none of the Vulkan adapters is a hardware GPU. It returns "" if nothing is wrong:
 // either one of them is, or the machine has no GPU but does have a software adapter.
-func missingGPUProblem(h host, adapters []adapter) string {
+func missingGPUProblem(h hardware.Host, adapters []adapter) string {
 	hardware := slices.ContainsFunc(adapters, func(a adapter) bool {
 		return a.kind != softwareAdapter
 	})
 	switch {
 	case hardware:
 		return ""
-	case h.hasGPU():
-		return cmp.Or(h.accessProblem(), "the GPU has no Vulkan driver: install "+vulkanDrivers)
+	case h.HasGPU():
+		return cmp.Or(h.AccessProblem(), "the GPU has no Vulkan driver: install "+vulkanDrivers)
 	case len(adapters) == 0:
 		return "no GPU was found: for a GPU, install " + vulkanDrivers
 	}
@@ -135,7 +129,7 @@ func missingGPUProblem(h host, adapters []adapter) string {
 // Dawn, the WebGPU library, selects a GPU by an index into its own adapter list, but reveals only that list's length
 // (`accepted`). So adapterDevices rebuilds the list by sorting and filtering `adapters`. If the lengths differ, the
 // indices cannot be trusted, and all devices are marked unusable.
-func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []device {
+func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []hardware.Device {
 	adapters = slices.Clone(adapters)
 	slices.SortStableFunc(adapters, func(a, b adapter) int {
 		return adapterRank(a) - adapterRank(b)
@@ -146,7 +140,7 @@ func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []devi
 			complete++
 		}
 	}
-	devices := make([]device, len(adapters))
+	devices := make([]hardware.Device, len(adapters))
 	index := 0
 	for i, a := range adapters {
 		d := &devices[i]
@@ -166,7 +160,7 @@ func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []devi
 			d.Problem = fmt.Sprintf("WebGPU accepts %d of %d adapters, and does not say which: "+
 				"name this adapter's driver in VK_ICD_FILENAMES", accepted, len(adapters))
 		default:
-			d.selector = strconv.Itoa(index)
+			d.Selector = strconv.Itoa(index)
 			index++
 			if d.Software && !allowSoftware {
 				d.Problem = "a software adapter is far slower than the CPU provider: " +
@@ -175,17 +169,4 @@ func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []devi
 		}
 	}
 	return devices
-}
-
-// bestAdapter chooses the adapter to use by default. It prefers the first usable GPU, and then a usable software
-// adapter. If nothing is usable, it returns the first device, whose Problem field gives the reason.
-func bestAdapter(all []device) device {
-	for _, software := range []bool{false, true} {
-		for _, d := range all {
-			if d.Problem == "" && d.Software == software {
-				return d
-			}
-		}
-	}
-	return all[0]
 }

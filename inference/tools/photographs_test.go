@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -134,7 +134,7 @@ func firstText(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	networks, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	networks, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err == nil {
 		err = r.Tools["t"].Checker.Load(networks)
 	}

@@ -4,14 +4,14 @@ import (
 	"log/slog"
 
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/provider"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/config"
 )
 
 // OpenRuntime loads ONNX Runtime with the library path and options that a node would take from c.
-func OpenRuntime(c config.Config, log *slog.Logger) (*ort.Runtime, error) {
-	return ort.New(ort.Config{
+func OpenRuntime(c config.Config, log *slog.Logger) (*runtimes.Runtime, error) {
+	return runtimes.New(runtimes.Config{
 		Library:         c.Models.OnnxRuntime,
 		AllowSoftware:   c.Models.AllowSoftwareAdapters,
 		ProviderOptions: c.Models.ProviderOptions.ByProvider(),

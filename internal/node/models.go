@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/bucket"
 	"github.com/assay-vision/assay/internal/config"
@@ -83,7 +83,7 @@ func (p modelPeers) WarmModel(ctx context.Context, ref inspection.ModelRef, reci
 // TeachConfig returns the configuration for package train. It uses the same ONNX Runtime library and image limits as
 // the node, so that models behave as they do on the node's CPU.
 func TeachConfig(c config.Config) train.Config {
-	return train.Config{Runtime: ort.Config{Library: c.Models.OnnxRuntime}, Limits: imageLimits(c)}
+	return train.Config{Runtime: runtimes.Config{Library: c.Models.OnnxRuntime}, Limits: imageLimits(c)}
 }
 
 // workerConfig is TeachConfig with the node's cache.

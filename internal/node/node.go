@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/cluster/routing"
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/audit"
@@ -70,7 +70,7 @@ type Node struct {
 	calibrations   *calibration.Revisions
 	bindings       *binding.Service
 	settings       *settings.Service
-	runtime        *ort.Runtime
+	runtime        *runtimes.Runtime
 	engine         *inference.Engine
 	pipeline       *pipeline.Coordinator
 	capacity       *capacity.Meter

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inference/tools/text"
 	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
@@ -27,8 +27,8 @@ const (
 	lineEnd       = 273 // lineEnd is the x coordinate at which the printed text ends, in pixels.
 )
 
-var runtime = sync.OnceValues(func() (*ort.Runtime, error) {
-	return ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+var runtime = sync.OnceValues(func() (*runtimes.Runtime, error) {
+	return runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 })
 
 // tool returns the YAML for a text tool with the given settings. The tool uses the real text recognition model, which

@@ -15,7 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -38,7 +38,7 @@ type bench struct {
 }
 
 func openBench(t *Task, env Env) (*bench, error) {
-	rt, err := ort.New(env.Runtime, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(env.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}

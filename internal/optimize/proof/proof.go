@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/optimize/quantize"
 	"github.com/assay-vision/assay/models"
@@ -62,7 +62,7 @@ type Image struct {
 
 // Env is what a Task needs from its process.
 type Env struct {
-	Runtime ort.Config
+	Runtime runtimes.Config
 	Limits  imaging.Limits
 	// Images loads an image. If the error wraps inspection.ErrNotFound or ErrImage, the image is left out.
 	Images     func(ctx context.Context, key string) (inspection.Image, error)

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	fixture "github.com/assay-vision/assay/internal/optimize/optimizetest"
@@ -61,7 +61,7 @@ type scene struct {
 
 func (s scene) run(t *testing.T) (Report, map[string][]byte) {
 	t.Helper()
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skip(err)
 	}

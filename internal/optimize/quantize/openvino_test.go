@@ -12,7 +12,7 @@ import (
 	"testing/fstest"
 
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
@@ -24,7 +24,7 @@ import (
 func floatAndInt8Answers(t *testing.T, float []byte, samples ...[]float32) (want, got []float32) {
 	t.Helper()
 	testenv.Need(t, testenv.LacksOpenVINO())
-	rt := must(ort.New(ort.Config{OpenVINO: testenv.OpenVINO()}, slog.New(slog.DiscardHandler)))(t)
+	rt := must(runtimes.New(runtimes.Config{OpenVINO: testenv.OpenVINO()}, slog.New(slog.DiscardHandler)))(t)
 	folder := fstest.MapFS{"m/1/model.onnx": {Data: float}, "m/1/model.yaml": {Data: []byte(manifest)}}
 	model := func() *models.Model { return must(must(models.Open(models.Root{FS: folder}))(t).Get("m", "1"))(t) }
 	calibration := must(Calibrate(t.Context(), rt, model()))(t)

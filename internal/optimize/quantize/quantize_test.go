@@ -13,7 +13,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 )
@@ -36,7 +36,7 @@ labels: [a, b, c, d]
 
 // TestExportedGraphsKeepTheirAnswers uses the graphs of testdata/graphs.py.
 func TestExportedGraphsKeepTheirAnswers(t *testing.T) {
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skip(err)
 	}

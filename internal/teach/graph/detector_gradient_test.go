@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/diskcache"
 )
@@ -118,7 +118,7 @@ func runGradientGraph(t *testing.T, l *DetectorLearner) []float32 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/graph"
 )
@@ -18,7 +18,7 @@ const coresetRounds = 8
 // features contains a feature vector for every patch (small square) of every training image. Patch p of image i has the
 // index i*patches + p.
 type features struct {
-	rt             *ort.Runtime
+	rt             *runtimes.Runtime
 	cache          *diskcache.Cache
 	patches, width int
 	// images has one matrix per image. Each row is one patch's feature vector, with `width` values.

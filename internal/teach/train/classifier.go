@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/graph"
@@ -99,7 +99,7 @@ func TrainClassifier(ctx context.Context, cfg Config, req SortRequest) (best *So
 	if err != nil {
 		return nil, err
 	}
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(cfg.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +193,7 @@ func (r SortRequest) validate(cache *diskcache.Cache) (*graph.DINO, error) {
 
 // fit extracts the examples' features, and fits the regression.
 func (m *SortModel) fit(
-	ctx context.Context, rt *ort.Runtime, cache *diskcache.Cache, e graph.Extractor, req SortRequest,
+	ctx context.Context, rt *runtimes.Runtime, cache *diskcache.Cache, e graph.Extractor, req SortRequest,
 ) error {
 	examples := make([]graph.SortExample, len(m.Examples))
 	embeddings := make([]graph.Embedding, len(examples))

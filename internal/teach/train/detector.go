@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/diskcache"
@@ -98,7 +99,7 @@ func TrainDetector(ctx context.Context, cfg Config, req DetectorRequest) (_ *Det
 	if err := m.chooseInput(req.Side); err != nil {
 		return nil, err
 	}
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(cfg.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
@@ -254,7 +255,7 @@ func scaleBox(b inspection.Box, x, y float64) inspection.Box {
 
 // fitDetector trains the head of a detector.
 func fitDetector(
-	ctx context.Context, rt *ort.Runtime, untrained graph.Detector, views []graph.DetectorView, step func(),
+	ctx context.Context, rt *runtimes.Runtime, untrained graph.Detector, views []graph.DetectorView, step func(),
 ) (*graph.Detector, error) {
 	learner := graph.NewDetectorLearner(untrained, views)
 	gradient, err := loadGraph(rt, learner.GradientGraph)
@@ -280,7 +281,7 @@ func fitDetector(
 	return learner.Detector(), nil
 }
 
-func loadGraph(rt *ort.Runtime, build func() ([]byte, error)) (*ort.Graph, error) {
+func loadGraph(rt *runtimes.Runtime, build func() ([]byte, error)) (*ort.Graph, error) {
 	file, err := build()
 	if err != nil {
 		return nil, err

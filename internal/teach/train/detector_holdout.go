@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 )
@@ -72,7 +72,7 @@ func (m *DetectorModel) chooseHeldOut() (heldOut []int) {
 }
 
 // test runs a detector on the held-out images, which it has not learned. It uses the graph that a CPU will run.
-func (m *DetectorModel) test(ctx context.Context, rt *ort.Runtime, d *graph.Detector, heldOut []int) error {
+func (m *DetectorModel) test(ctx context.Context, rt *runtimes.Runtime, d *graph.Detector, heldOut []int) error {
 	file, err := d.Graph(m.graphs[graph.Int8File] != nil)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/models"
@@ -44,7 +45,7 @@ type searcher struct {
 	shortest time.Duration // shortest is the least CPU time that a run has taken.
 }
 
-func newSearcher(rt *ort.Runtime, file, manifest []byte) (*searcher, error) {
+func newSearcher(rt *runtimes.Runtime, file, manifest []byte) (*searcher, error) {
 	parsed, err := models.ParseManifest(models.ManifestFile, manifest)
 	if err != nil {
 		return nil, err
@@ -77,7 +78,11 @@ func (s *searcher) search(im *image.NRGBA) (_ []inspection.Candidate, err error)
 
 // buildGraphs sets the model's graphs, manifest and golden set. It keeps the int8 graph if that finds the same objects
 // as the float graph. The result is the CPU time for one image, with the graph that a CPU will run.
-func (m *DetectorModel) buildGraphs(ctx context.Context, rt *ort.Runtime, d *graph.Detector) (time.Duration, error) {
+func (m *DetectorModel) buildGraphs(
+	ctx context.Context,
+	rt *runtimes.Runtime,
+	d *graph.Detector,
+) (time.Duration, error) {
 	m.manifest = d.Manifest(len(m.Images), m.filter)
 	m.graphs = map[string][]byte{}
 	var searchers []*searcher

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/graph"
 )
@@ -28,7 +29,7 @@ const (
 // extractViews returns the features of each image and of its altered copies, and sets the images' thumbnails. The image
 // goes through the float backbone and the copies go through the int8 backbone, so that one head suits both graphs.
 func (m *DetectorModel) extractViews(
-	ctx context.Context, rt *ort.Runtime, classes []string, step func(),
+	ctx context.Context, rt *runtimes.Runtime, classes []string, step func(),
 ) ([][]graph.DetectorView, error) {
 	size := m.Choice.Size
 	var backbones []*ort.Graph

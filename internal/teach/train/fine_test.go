@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/teach/graph"
@@ -27,9 +27,9 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func newRuntime(t *testing.T) *ort.Runtime {
+func newRuntime(t *testing.T) *runtimes.Runtime {
 	t.Helper()
-	rt := must(ort.New(ort.Config{}, slog.New(slog.DiscardHandler)))
+	rt := must(runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler)))
 	t.Cleanup(func() { _ = rt.Close() })
 	return rt
 }

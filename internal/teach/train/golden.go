@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -194,7 +194,7 @@ func (v versionFolder) infer(
 	if err != nil {
 		return nil, err
 	}
-	rt, err := ort.New(cfg.Runtime, log)
+	rt, err := runtimes.New(cfg.Runtime, log)
 	if err != nil {
 		return nil, err
 	}

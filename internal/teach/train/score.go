@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -24,7 +24,7 @@ func (m *Model) Score(
 	read func(i int) (im inspection.Image, cell string, err error),
 ) ([]float64, error) {
 	l := m.newLoader()
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(cfg.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}

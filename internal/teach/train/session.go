@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/graph"
 )
@@ -29,7 +30,7 @@ type tensorGraph struct {
 // run runs the graph on `count` inputs, on all cores. Both callbacks are called concurrently. If `input` returns nil,
 // that index is skipped. An output is valid only until visit returns.
 func (g tensorGraph) run(
-	ctx context.Context, rt *ort.Runtime, count int, input func(i int) []byte, visit func(i int, out []float32),
+	ctx context.Context, rt *runtimes.Runtime, count int, input func(i int) []byte, visit func(i int, out []float32),
 ) error {
 	var loaded *ort.Graph
 	load := sync.OnceValue(func() error {
@@ -97,7 +98,7 @@ func cpuTime(f func()) time.Duration {
 
 // runModel runs a finished model's graph on images of its input size, and returns all outputs for each image.
 func runModel(ctx context.Context, cfg Config, file []byte, images []*image.NRGBA) ([][]decode.Output, error) {
-	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	rt, err := runtimes.New(cfg.Runtime, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}

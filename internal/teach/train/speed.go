@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/teach/graph"
 	"github.com/assay-vision/assay/models"
 )
@@ -20,7 +20,7 @@ const timedRuns = 3
 // runTime estimates a model's time per image on one core, as the shortest run of an untrained model of the same size.
 //
 // It measures CPU time. Wall time would be too high on a busy machine, and a needlessly small model would be chosen.
-func runTime(ctx context.Context, rt *ort.Runtime, e graph.Extractor, turns int) (time.Duration, error) {
+func runTime(ctx context.Context, rt *runtimes.Runtime, e graph.Extractor, turns int) (time.Duration, error) {
 	var scorers []graph.Scorer
 	for _, scale := range e.Scales() {
 		s := graph.Scorer{Threshold: 1}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/graph"
@@ -23,8 +23,8 @@ const minImages = 3
 
 // Config says how models are run. The zero value takes the defaults.
 type Config struct {
-	Runtime ort.Config     // Runtime configures ONNX Runtime. This package always runs models on the CPU.
-	Limits  imaging.Limits // Limits restricts the size of the images in a model's self-test (golden set).
+	Runtime runtimes.Config // Runtime configures ONNX Runtime. This package always runs models on the CPU.
+	Limits  imaging.Limits  // Limits restricts the size of the images in a model's self-test (golden set).
 	// Cache keeps crops, features and other intermediate results for the next training. It may be nil. The model is the
 	// same with and without it.
 	Cache *diskcache.Cache
@@ -192,7 +192,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	if err != nil {
 		return nil, err
 	}
-	rt, err := ort.New(cfg.Runtime, log)
+	rt, err := runtimes.New(cfg.Runtime, log)
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +247,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 
 // train loads the images and fits the model. chooseInput must have been called first.
 func (m *Model) train(
-	ctx context.Context, rt *ort.Runtime, cache *diskcache.Cache, req Request, dino *graph.DINO,
+	ctx context.Context, rt *runtimes.Runtime, cache *diskcache.Cache, req Request, dino *graph.DINO,
 ) error {
 	set, err := m.load(ctx, req)
 	if err != nil {

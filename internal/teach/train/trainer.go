@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inference/locate"
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inference/vision"
 	"github.com/assay-vision/assay/internal/diskcache"
 	"github.com/assay-vision/assay/internal/teach/graph"
@@ -30,7 +30,7 @@ const (
 // trainer fits one scale of a model. It refers to images by index: good images come first, then bad images, then
 // rotated copies.
 type trainer struct {
-	rt          *ort.Runtime
+	rt          *runtimes.Runtime
 	cache       *diskcache.Cache
 	extractor   graph.Extractor
 	set         trainingSet

@@ -3,7 +3,7 @@ package node_test
 import (
 	"testing"
 
-	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/testutil"
@@ -14,7 +14,7 @@ import (
 // The node must pass the golden set in OpenVINO, count it as its CPU, and record the graph with each result.
 func TestOpenVINOJudgesOnTheCPUAndTheRecordSaysSo(t *testing.T) {
 	testenv.Need(t, testenv.LacksOpenVINO())
-	t.Setenv(ort.OpenVINOEnv, testenv.OpenVINO())
+	t.Setenv(runtimes.OpenVINOEnv, testenv.OpenVINO())
 	graph, manifest := shippedModel(t)
 	n := startWithModel(t, newRepository(t, "pcb-pair", graph, manifest), "pcb-pair", func(c *config.Config) {
 		c.Models.Providers = []string{"openvino:CPU"}
