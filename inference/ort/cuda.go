@@ -2,8 +2,9 @@ package ort
 
 /*
 #include <dlfcn.h>
+#include <stddef.h>
 
-typedef struct { char name[256]; int major, minor; } assay_card;
+typedef struct { char name[256]; int major, minor; size_t memory; } assay_card;
 
 enum { assay_max_cards = 64, assay_no_driver = -1 };
 
@@ -17,6 +18,7 @@ static int assay_cuda_cards(assay_card *cards, int *n, int *version) {
 	int (*get)(int *, int) = dlsym(driver, "cuDeviceGet");
 	int (*get_name)(char *, int, int) = dlsym(driver, "cuDeviceGetName");
 	int (*get_attribute)(int *, int, int) = dlsym(driver, "cuDeviceGetAttribute");
+	int (*get_memory)(size_t *, int) = dlsym(driver, "cuDeviceTotalMem_v2");
 	if (!init || !get_version || !get_count || !get || !get_name || !get_attribute) return assay_no_driver;
 
 	enum { capability_major = 75, capability_minor = 76 };
@@ -30,6 +32,8 @@ static int assay_cuda_cards(assay_card *cards, int *n, int *version) {
 		if (!status) status = get_name(cards[i].name, sizeof cards[i].name - 1, card);
 		if (!status) status = get_attribute(&cards[i].major, capability_major, card);
 		if (!status) status = get_attribute(&cards[i].minor, capability_minor, card);
+		// A card works without this figure.
+		if (!status && get_memory && get_memory(&cards[i].memory, card)) cards[i].memory = 0;
 	}
 	return status;
 }
@@ -95,6 +99,7 @@ func (Library) CUDADevices(h hardware.Host, options map[string]string, log *slog
 			ID:       provider.CUDA + ":" + d.Selector,
 			Provider: provider.CUDA,
 			Name:     C.GoString(&cards[i].name[0]),
+			Memory:   int64(cards[i].memory),
 			Driver: fmt.Sprintf(
 				"%s (CUDA %d.%d)",
 				strings.TrimSpace("NVIDIA "+release),

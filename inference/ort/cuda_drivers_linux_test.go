@@ -84,6 +84,7 @@ func TestDriverOfCUDAListsItsCards(t *testing.T) {
 		int cuDeviceGetCount(int *n) { *n = 2; return 0; }
 		int cuDeviceGet(int *card, int i) { *card = i; return 0; }
 		int cuDeviceGetName(char *name, int n, int card) { snprintf(name, n, "card %d", card); return 0; }
+		int cuDeviceTotalMem_v2(size_t *bytes, int card) { *bytes = 8ul << 30 << card; return 0; }
 		int cuDeviceGetAttribute(int *value, int which, int card) { *value = which == 75 ? 7 : 5 * card; return 0; }`)
 	dir := filepath.Dir(library)
 	if err := os.Rename(library, filepath.Join(dir, "libcuda.so.1")); err != nil {
@@ -96,7 +97,7 @@ func TestDriverOfCUDAListsItsCards(t *testing.T) {
 	want := "the card has compute capability 7.0, and the provider has kernels only for " +
 		"7.5, 8.x, 9.0 and 12.0: use webgpu, the CUDA provider is not installed: " + installCUDA
 	if got := cards[0].Problem + ", " + cards[1].Problem; got != want ||
-		cards[1].Name != "card 1" || !strings.HasSuffix(cards[1].Driver, "(CUDA 13.2)") {
+		cards[1].Memory != 16<<30 || cards[1].Name != "card 1" || !strings.HasSuffix(cards[1].Driver, "(CUDA 13.2)") {
 		t.Errorf("got %+v, want %s", cards, want)
 	}
 }

@@ -25,7 +25,12 @@ typedef struct {
 typedef struct { uint32_t type; void *next; vk_properties properties; } vk_properties2;
 typedef struct { uint32_t type; void *next; uint32_t id; char name[256], info[256]; uint8_t conformance[4]; } vk_driver;
 
-typedef struct { vk_properties properties; vk_driver driver; uint32_t features[55]; } assay_adapter;
+typedef struct {
+	uint32_t type_count; struct { uint32_t flags, heap; } types[32];
+	uint32_t heap_count; struct { uint64_t size; uint32_t flags; } heaps[16];
+} vk_memory;
+
+typedef struct { vk_properties properties; vk_driver driver; uint32_t features[55]; vk_memory memory; } assay_adapter;
 
 enum { assay_max_adapters = 32, vk_1_1 = 1 << 22 | 1 << 12, vk_1_2 = 1 << 22 | 2 << 12 };
 
@@ -45,6 +50,7 @@ static int assay_vulkan_adapters(assay_adapter *out) {
 	void (*properties)(void *, vk_properties *) = find(instance, "vkGetPhysicalDeviceProperties");
 	void (*properties2)(void *, vk_properties2 *) = find(instance, "vkGetPhysicalDeviceProperties2");
 	void (*features)(void *, uint32_t *) = find(instance, "vkGetPhysicalDeviceFeatures");
+	void (*memory)(void *, vk_memory *) = find(instance, "vkGetPhysicalDeviceMemoryProperties");
 	void (*destroy)(void *, const void *) = find(instance, "vkDestroyInstance");
 	void *devices[assay_max_adapters];
 	uint32_t n = assay_max_adapters;
@@ -52,6 +58,7 @@ static int assay_vulkan_adapters(assay_adapter *out) {
 	for (uint32_t i = 0; i < n; i++) {
 		properties(devices[i], &out[i].properties);
 		features(devices[i], out[i].features);
+		memory(devices[i], &out[i].memory);
 		if (properties2 && out[i].properties.api_version >= vk_1_1) {
 			vk_driver driver = {.type = 1000196000};
 			vk_properties2 chain = {.type = 1000059001, .next = &driver};
@@ -81,6 +88,7 @@ type adapter struct {
 	name   string
 	driver string
 	kind   adapterKind
+	memory int64 // bytes
 	// lacks names a feature that WebGPU requires but the driver does not support. It is empty if nothing is missing.
 	lacks string
 }
@@ -95,10 +103,23 @@ func vulkanAdapters() (adapters []adapter, ok bool) {
 			name:   C.GoString(&a.properties.name[0]),
 			driver: strings.TrimSpace(C.GoString(&a.driver.name[0]) + " " + C.GoString(&a.driver.info[0])),
 			kind:   adapterKind(a.properties.device_type),
+			memory: largestLocalHeap(a),
 			lacks:  missingFeature(a),
 		})
 	}
 	return adapters, n >= 0
+}
+
+// largestLocalHeap returns the size of the adapter's own memory. The heaps are not added up, because a small heap is
+// often a window into the large one.
+func largestLocalHeap(a *C.assay_adapter) (size int64) {
+	const deviceLocal = 1 // VK_MEMORY_HEAP_DEVICE_LOCAL_BIT
+	for _, heap := range a.memory.heaps[:min(int(a.memory.heap_count), len(a.memory.heaps))] {
+		if heap.flags&deviceLocal != 0 {
+			size = max(size, int64(heap.size))
+		}
+	}
+	return size
 }
 
 // missingFeature returns the first required feature that the adapter lacks, or "" if none is missing. The requirements

@@ -149,6 +149,7 @@ func adapterDevices(adapters []adapter, accepted int, allowSoftware bool) []hard
 			Provider: provider.WebGPU,
 			Name:     a.name,
 			Driver:   a.driver,
+			Memory:   a.memory,
 			Software: a.kind == softwareAdapter,
 		}
 		switch {
