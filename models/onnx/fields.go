@@ -105,6 +105,7 @@ const (
 	attributeTypeFloat  = 1
 	attributeTypeInt    = 2
 	attributeTypeString = 3
+	attributeTypeTensor = 4
 	attributeTypeInts   = 7
 )
 
