@@ -207,12 +207,9 @@ linters:
             - "${base-path}/inference/ort/**"
             - "${base-path}/inference/session/**"
             - "!$test"
-          list-mode: lax
-          allow:
-            - github.com/assay-vision/assay/inference/ort/cudalibs
           deny:
             - pkg: github.com/assay-vision/assay/inference/openvino
-            - pkg: github.com/assay-vision/assay/inference/ort
+            - pkg: github.com/assay-vision/assay/inference/ort$
             - pkg: github.com/assay-vision/assay/inference/runtimes
         # memberlist has one home.
         memberlist:

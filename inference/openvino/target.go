@@ -35,6 +35,8 @@ func (t Target) Load(g *session.Graph, o backend.OpenOptions) (session.Network, 
 		if err := checkForSaturation(g); err != nil {
 			return nil, err
 		}
+	}
+	if t.OnCaller && o.LaneSize == 0 { // A lane has only one thread, and so needs only one request.
 		n.requests = o.MaxLeases
 		n.threads = o.IntraOpThreads
 	}

@@ -11,6 +11,7 @@ import (
 	onnx "github.com/yalue/onnxruntime_go"
 
 	"github.com/assay-vision/assay/inference/hardware"
+	"github.com/assay-vision/assay/inference/ort/capi"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inference/session"
 	"github.com/assay-vision/assay/inspection"
@@ -80,6 +81,8 @@ func (t Target) sessionOptions(threads int, affinity *cpuAffinity, fastInt8 bool
 			// is unloaded.
 			o.AddSessionConfigEntry("session.use_device_allocator_for_initializers", "1"),
 		)
+	} else {
+		err = errors.Join(err, o.AddSessionConfigEntry(capi.RecordAssignment, "1"))
 	}
 	if !fastInt8 {
 		err = errors.Join(err, o.AddSessionConfigEntry("session.x64quantprecision", "1"))

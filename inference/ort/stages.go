@@ -7,7 +7,6 @@ import (
 
 	onnx "github.com/yalue/onnxruntime_go"
 
-	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inference/session"
 	"github.com/assay-vision/assay/models"
 	graphs "github.com/assay-vision/assay/models/onnx"
@@ -30,15 +29,13 @@ func (s stage) isShared() bool { return s.digest != models.Fingerprint{} }
 // backbone's weights, which ONNX Runtime's Go binding allows only by sharing a whole session.
 // A backbone of two stages gives five stages in all, because the model has nodes of its own between the two. A model
 // that runs the backbone at two scales has each shared stage twice, and both use the same session.
-//
-// On a GPU the graph stays whole, because tensors would be copied to the host and back between stages.
-func (t Target) stagesOf(g *session.Graph) []stage {
+func stagesOf(g *session.Graph) []stage {
 	inputs := g.InputNames()
 	outputs := g.OutputNames()
 	whole := []stage{{bytes: g.Bytes, inputs: inputs, outputs: outputs}}
 	file := g.Info.File
 	backbone, ok := file.Backbone()
-	if !ok || t.Provider != provider.CPU || g.CastsOutputs() || !slices.Equal(inputs, namesOf(file.Inputs)) {
+	if !ok || g.CastsOutputs() || !slices.Equal(inputs, namesOf(file.Inputs)) {
 		return whole
 	}
 	var stages []stage

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +24,7 @@ import (
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inference/session/sessiontest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
 
 func vulkanEnv(t *testing.T, drivers ...string) []string {
@@ -201,5 +203,31 @@ func TestDriverOfOpenVINOIsRefusedInTheSandbox(t *testing.T) {
 	got := describe(newRuntime(t, Config{}).Select([]string{"cpu"}))
 	if !strings.Contains(got, "MemoryDenyWriteExecute=no") {
 		t.Errorf("got %q, want OpenVINO refused", got)
+	}
+}
+
+// The graph computes a size from a shape, which stays on the CPU by design, and WebGPU has no kernel for Hardmax.
+func TestDriverOfWebGPUSaysWhatItLeavesToTheCPU(t *testing.T) {
+	if !hardwaretest.InChild(t, vulkanEnv(t, lavapipe(t))...) {
+		return
+	}
+	r := newRuntime(t, Config{AllowSoftware: true})
+	if got := r.lookUp("webgpu:0").Memory; got < 64<<20 {
+		t.Errorf("the adapter has %d bytes", got)
+	}
+	var g onnxtest.Graph
+	x := g.Input("x", "float32", -1, 3, 8, 8)
+	batch := g.Op("Slice", nil, g.Op("Shape", nil, x), g.Ints(0), g.Ints(1))
+	rows := g.Op("Mul", nil, batch, g.Ints(3))
+	scores := g.Op("Reshape", nil, g.Max(x, 2, 3), g.Op("Concat", onnxtest.Attributes{"axis": 0}, rows, g.Ints(1)))
+	g.Output("y", g.Op("Hardmax", nil, g.Op("Reshape", nil, scores, g.Ints(-1, 3))), -1, 3)
+	m := sessiontest.Classifier(t, &g, 3,
+		"{name: x, layout: NCHW, width: 8, height: 8, color: rgb, resize: stretch, scale: 0.5, mean: [1, 2, 3]}")
+	for _, takesBytes := range []bool{false, true} {
+		o := backend.OpenOptions{Device: "webgpu:0", LaneSize: 2, Bytes: takesBytes}
+		got := sessiontest.Open(t, r, m, o).(backend.Offloaded).CPUOperators()
+		if !slices.Equal(got, []string{"Hardmax"}) {
+			t.Errorf("with bytes %v: got %v, want Hardmax", takesBytes, got)
+		}
 	}
 }

@@ -56,7 +56,7 @@ func (r *Runtime) open(
 		return s, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case errors.Is(err, inspection.ErrDeviceLost):
+	case errors.Is(err, inspection.ErrDeviceLost), o.LaneSize > 0 && errors.Is(err, inspection.ErrUnavailable):
 		return nil, err
 	case inOpenVINO.OnCaller:
 		return nil, fmt.Errorf("%w: OpenVINO cannot run it: %w", inspection.ErrUnavailable, err)
@@ -67,11 +67,18 @@ func (r *Runtime) open(
 }
 
 func readGraph(m *models.Model, o backend.OpenOptions) (*session.Graph, error) {
-	file, err := m.VariantGraph(o.Variant)
-	if err != nil {
-		return nil, err
-	}
-	return session.ReadGraph(file, m.Manifest, ort.Describe)
+	key := fmt.Sprintf("%s@%s %v %s %t", m.Ref.Name, m.Ref.Version, m.Ref.Digest, o.Variant, o.Bytes)
+	return backend.CachedGraph(o.Graphs, key, func() (*session.Graph, error) {
+		file, err := m.VariantGraph(o.Variant)
+		if err != nil {
+			return nil, err
+		}
+		graph, err := session.ReadGraph(file, m.Manifest, ort.Describe)
+		if err != nil || !o.Bytes {
+			return graph, err
+		}
+		return graph.WithByteInputs()
+	})
 }
 
 // target chooses the library that runs a variant on a device. The error wraps inspection.ErrUnavailable.

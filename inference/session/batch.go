@@ -12,6 +12,18 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+// These texts tell the user why a graph takes no batches, and what to do about it.
+const (
+	dynamicBatchRemedy = "export the graph with a dynamic batch size"
+	sharedScaleReason  = "one scale is made for all images of a batch (DynamicQuantizeLinear), " +
+		"so each image's result depends on the others"
+	sharedScaleRemedy = "use quantize_static"
+)
+
+func fixedBatchReason(input string, n int64) string {
+	return fmt.Sprintf("the graph's input %q has a fixed batch of %d", input, n)
+}
+
 // probeBatchSupport tests whether the model really supports batching, because its declared shapes can be wrong. A model
 // that fails the test is limited to one sample at a time, and Session.Fallbacks gives the reason. An error means that
 // the test could not be run.
@@ -31,15 +43,14 @@ func (s *Session) probeBatchSupport(ctx context.Context, info models.GraphInfo, 
 		s.sizes = []int{1}
 		return nil
 	}
-	reason := fmt.Sprintf("the graph's input %q has a fixed batch of 1", name)
-	remedy := "export the graph with a dynamic batch size"
+	reason := fixedBatchReason(name, n)
+	remedy := dynamicBatchRemedy
 	switch {
 	// With dynamic quantisation, the images in a batch affect each other's results. probeBatchOfTwo would not notice,
 	// because its two images are identical.
 	case info.DynamicQuantization:
-		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), " +
-			"so each image's result depends on the others"
-		remedy = "use quantize_static"
+		reason = sharedScaleReason
+		remedy = sharedScaleRemedy
 	case n != 1:
 		var err error
 		if reason, err = s.probeBatchOfTwo(ctx, o); reason == "" || err != nil {
@@ -89,7 +100,7 @@ func isConstant(m models.Manifest, input string) bool {
 // probeBatchOfTwo tests whether the graph supports batching: an image must give the same result alone and in a batch of
 // two. It returns "" on success, and otherwise the reason for the failure.
 func (s *Session) probeBatchOfTwo(ctx context.Context, o backend.OpenOptions) (reason string, err error) {
-	two, err := s.newWarmUpBatch(2)
+	two, err := s.newWarmUpBatch(2, nil)
 	if _, refused := errors.AsType[CompileError](err); refused && !errors.Is(err, inspection.ErrDeviceLost) {
 		return fmt.Sprintf("a batch of 2 does not compile (%v)", err), nil
 	}
@@ -107,7 +118,7 @@ func (s *Session) probeBatchOfTwo(ctx context.Context, o backend.OpenOptions) (r
 	if reason := s.batchShapeProblem(outs, 2); reason != "" {
 		return reason, nil
 	}
-	one, err := s.newWarmUpBatch(1)
+	one, err := s.newWarmUpBatch(1, nil)
 	if err != nil {
 		return "", err
 	}

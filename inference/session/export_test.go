@@ -13,7 +13,7 @@ func (s *Session) Weights() int64 { return s.network.Memory().Own }
 
 // HangInWarmUp returns a warm-up batch whose run has begun, and on which Open has given up.
 func (s *Session) HangInWarmUp() (*warmUpBatch, error) {
-	w, err := s.newWarmUpBatch(1)
+	w, err := s.newWarmUpBatch(1, nil)
 	if err == nil {
 		w.begin()
 		w.close()

@@ -55,3 +55,11 @@ type CompileError struct{ Err error }
 func (e CompileError) Error() string { return e.Err.Error() }
 
 func (e CompileError) Unwrap() error { return e.Err }
+
+// Accelerated is a Network that knows how it uses an accelerator. See backend.Offloaded for the methods.
+type Accelerated interface {
+	Network
+	// DeviceMemory returns 0 if the driver gives no figure.
+	DeviceMemory() int64
+	CPUOperators() []string
+}

@@ -36,10 +36,18 @@ type Session struct {
 
 var _ backend.Session = (*Session)(nil)
 
-// Open loads g on a target, and does a warm-up run at every batch size. The caller has already used o.Device and
-// o.Variant to choose the target and the graph.
+// Open loads g on a target, and does a warm-up run at every batch size. The caller has already used o.Device,
+// o.Variant and o.Bytes to choose the target and the graph. A lane, and no other session, is a backend.Offloaded.
 func Open(ctx context.Context, t Target, g *Graph, o backend.OpenOptions) (backend.Session, error) {
 	o.MaxLeases = max(o.MaxLeases, 1)
+	sizes := g.Manifest.BatchSizes
+	if o.LaneSize > 0 {
+		if err := checkLaneSize(g, o.LaneSize); err != nil {
+			return nil, err
+		}
+		sizes = []int{o.LaneSize}
+		o.IntraOpThreads = 0
+	}
 	network, err := t.Load(g, o)
 	if err != nil {
 		return nil, err
@@ -49,15 +57,21 @@ func Open(ctx context.Context, t Target, g *Graph, o backend.OpenOptions) (backe
 		signature: g.Signature,
 		network:   network,
 		traits:    network.Traits(),
-		sizes:     g.Manifest.BatchSizes,
+		sizes:     sizes,
 		poolSize:  o.MaxLeases,
 		shapes:    map[int][][]int64{},
 		free:      map[int][]*tensors{},
 	}
-	if err := s.prepare(ctx, g.Info, o); err != nil {
+	var opened backend.Session = s
+	prepare := s.prepare
+	if o.LaneSize > 0 {
+		opened = lane{s}
+		prepare = lane{s}.prepare
+	}
+	if err := prepare(ctx, g.Info, o); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return s, nil
+	return opened, nil
 }
 
 // prepare finds out which batch sizes the graph supports, and warms each of them up.

@@ -71,12 +71,13 @@ func (t *tensors) run(parallel bool) ([]decode.Output, error) {
 
 // fixedShapes returns the output shapes of the last run, so that later runs can use preallocated memory. The entry is
 // nil for an output whose shape can vary, or differs from the shape in the model file. ONNX Runtime would reject
-// preallocated memory for such an output.
-func (t *tensors) fixedShapes() [][]int64 {
+// preallocated memory for such an output. If isStatic is set, no shape can vary, whatever the file declares.
+func (t *tensors) fixedShapes(isStatic bool) [][]int64 {
 	shapes := make([][]int64, len(t.outputs))
 	for i, o := range t.session.signature.Outputs {
 		seen := t.outputs[i].Shape
-		if !o.dynamic && shapeMatches(o.declared, seen) && Elements(seen) > 0 {
+		fits := shapeMatches(o.declared, seen) || o.declared == nil
+		if (isStatic || !o.dynamic) && fits && Elements(seen) > 0 {
 			shapes[i] = seen
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // warm prepares the session for batches of the given size. It runs one batch, so that the library plans its memory and
 // reports the real output shapes. It then allocates a pool of tensors for later runs.
 func (s *Session) warm(ctx context.Context, size int, o backend.OpenOptions) error {
-	first, err := s.newWarmUpBatch(size)
+	first, err := s.newWarmUpBatch(size, nil)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (s *Session) warm(ctx context.Context, size int, o backend.OpenOptions) err
 			return err
 		}
 	}
-	shapes := first.fixedShapes()
+	shapes := first.fixedShapes(false)
 	// Warm up the multi-threaded network too. It only ever runs the smallest batch size.
 	if s.traits.Parallel && size == s.sizes[0] {
 		_, failed, err := first.schedule(ctx, o, o.IntraOpThreads)
@@ -42,6 +42,11 @@ func (s *Session) warm(ctx context.Context, size int, o backend.OpenOptions) err
 			return err
 		}
 	}
+	return s.fillPool(size, shapes)
+}
+
+// fillPool allocates the tensors that Lease hands out for a batch size.
+func (s *Session) fillPool(size int, shapes [][]int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shapes[size] = shapes
@@ -65,8 +70,8 @@ type warmUpBatch struct {
 	closed  bool
 }
 
-func (s *Session) newWarmUpBatch(size int) (*warmUpBatch, error) {
-	t, err := newTensors(s, size, nil)
+func (s *Session) newWarmUpBatch(size int, shapes [][]int64) (*warmUpBatch, error) {
+	t, err := newTensors(s, size, shapes)
 	if err != nil {
 		return nil, err
 	}

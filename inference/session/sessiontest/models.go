@@ -93,7 +93,13 @@ func EightBits(t *testing.T, graph string) *models.Model {
 // ModelOf returns a model that consists of a graph and the text of a manifest.
 func ModelOf(t testing.TB, g *onnxtest.Graph, manifest string) *models.Model {
 	t.Helper()
-	files := fstest.MapFS{"m/1/model.onnx": {Data: g.File(t)}, "m/1/model.yaml": {Data: []byte(manifest)}}
+	return ModelOfFile(t, g.File(t), manifest)
+}
+
+// ModelOfFile is like ModelOf for a graph that is already encoded.
+func ModelOfFile(t testing.TB, file []byte, manifest string) *models.Model {
+	t.Helper()
+	files := fstest.MapFS{"m/1/model.onnx": {Data: file}, "m/1/model.yaml": {Data: []byte(manifest)}}
 	repo, err := models.Open(models.Root{Name: "test", FS: files})
 	if err != nil {
 		t.Fatal(err)
@@ -103,4 +109,22 @@ func ModelOf(t testing.TB, g *onnxtest.Graph, manifest string) *models.Model {
 		t.Fatal(err)
 	}
 	return m
+}
+
+// Classifier returns a model whose output y has the given number of scores for each sample. Each of the inputs is one
+// entry of the manifest's list.
+func Classifier(t testing.TB, g *onnxtest.Graph, scores int, inputs ...string) *models.Model {
+	t.Helper()
+	return ModelOf(t, g, ClassifierManifest(scores, inputs...))
+}
+
+// ClassifierManifest returns the manifest of a Classifier.
+func ClassifierManifest(scores int, inputs ...string) string {
+	var labels []string
+	for i := range scores {
+		labels = append(labels, fmt.Sprint("class", i))
+	}
+	return fmt.Sprintf("task: classify\ninputs: [%s]\nlabels: [%s]\nbatch_sizes: [1]\n"+
+		"output: {decoder: classifier, activation: softmax, tensors: {scores: y}}\n",
+		strings.Join(inputs, ", "), strings.Join(labels, ", "))
 }
