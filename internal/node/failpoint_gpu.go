@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,21 +24,23 @@ const gpuSpec = "gpu:"
 
 const simulatedDevice = "simulated:0"
 
-// withSimulatedGPU replaces the node's devices with a simulated GPU that runs one batch at a time. With
-// ASSAY_FAILPOINT=gpu:50ms+5ms, a batch takes 50 ms plus 5 ms per sample. The results are really computed on the CPU.
-// A third duration, as in gpu:40ms+5ms+10ms, is the time to copy one sample into a batch.
+// withSimulatedGPU replaces the node's devices with a simulated GPU, whose results are really computed on the CPU.
+//
+// With ASSAY_FAILPOINT=gpu:50ms+5ms, the GPU computes one batch at a time, for 50 ms plus 5 ms per sample. A third
+// duration, as in gpu:4ms+0s+8ms, is the time that a run also spends on copies and launches, during which the GPU can
+// compute other runs.
+//
+// With gpu:instant, a run takes no time and no CPU, because it returns the outputs of the first run of that batch size.
+// This mode therefore suits only networks whose output is constant.
 func withSimulatedGPU(r backend.Runtime, config *inference.DeviceConfig) backend.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
 		return r
 	}
-	first, second, _ := strings.Cut(text, "+")
-	second, third, _ := strings.Cut(second, "+")
-	overhead, err1 := time.ParseDuration(first)
-	perSample, err2 := time.ParseDuration(second)
-	perCopy, err3 := time.ParseDuration(cmp.Or(third, "0"))
-	if cmp.Or(err1, err2, err3) != nil {
-		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write two or three durations, such as gpu:50ms+5ms", gpuSpec, text))
+	gpu := &simulatedGPU{Runtime: r, isInstant: text == "instant"}
+	if !gpu.isInstant && gpu.parseDurations(text) != nil {
+		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write gpu:instant, or two or three durations, such as gpu:50ms+5ms",
+			gpuSpec, text))
 	}
 	config.Auto = false
 	config.List = []inspection.Device{{
@@ -45,18 +48,26 @@ func withSimulatedGPU(r backend.Runtime, config *inference.DeviceConfig) backend
 		Provider: "simulated",
 		Name:     "simulated GPU",
 	}}
-	return &simulatedGPU{
-		Runtime:   r,
-		overhead:  overhead,
-		perSample: perSample,
-		perCopy:   perCopy,
-	}
+	return gpu
 }
 
 type simulatedGPU struct {
 	backend.Runtime
-	overhead, perSample, perCopy time.Duration
-	running                      sync.Mutex
+	isInstant                        bool
+	perBatch, perSample, overlapping time.Duration
+
+	mu     sync.Mutex
+	freeAt time.Time // freeAt is when the GPU will have computed all batches that it has accepted.
+}
+
+func (g *simulatedGPU) parseDurations(text string) error {
+	first, rest, _ := strings.Cut(text, "+")
+	second, third, _ := strings.Cut(rest, "+")
+	var errs [3]error
+	g.perBatch, errs[0] = time.ParseDuration(first)
+	g.perSample, errs[1] = time.ParseDuration(second)
+	g.overlapping, errs[2] = time.ParseDuration(cmp.Or(third, "0"))
+	return cmp.Or(errs[:]...)
 }
 
 func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o backend.OpenOptions) (backend.Session, error) {
@@ -68,41 +79,71 @@ func (g *simulatedGPU) Open(ctx context.Context, m *models.Model, o backend.Open
 	if err != nil {
 		return nil, err
 	}
-	return simulatedSession{session, g}, nil
+	return &simulatedSession{Session: session, gpu: g}, nil
+}
+
+// run computes a batch, and returns when the GPU would have finished it. The GPU's time is booked ahead, so that a
+// thread that wakes up late does not delay the next batch, just as it would not on a real card.
+func (g *simulatedGPU) run(b backend.Batch, size int) ([]outputs.Output, error) {
+	arrives := time.Now().Add(g.overlapping)
+	g.mu.Lock()
+	if g.freeAt.Before(arrives) {
+		g.freeAt = arrives
+	}
+	g.freeAt = g.freeAt.Add(g.perBatch + time.Duration(size)*g.perSample)
+	end := g.freeAt
+	out, err := b.Run()
+	g.mu.Unlock()
+	time.Sleep(time.Until(end))
+	return out, err
 }
 
 type simulatedSession struct {
 	backend.Session
 	gpu *simulatedGPU
+	// firstOutputs maps each batch size to the []outputs.Output of its first run, if the GPU is instant.
+	firstOutputs sync.Map
 }
 
-func (simulatedSession) Device() string { return simulatedDevice }
+var _ backend.Offloaded = (*simulatedSession)(nil)
 
-func (s simulatedSession) Lease(size int) (backend.Batch, error) {
+func (*simulatedSession) Device() string { return simulatedDevice }
+
+func (*simulatedSession) DeviceMemory() int64 { return 0 }
+
+func (*simulatedSession) CPUOperators() []string { return nil }
+
+func (s *simulatedSession) Lease(size int) (backend.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
 	}
-	return simulatedBatch{b, s.gpu, size}, nil
+	return simulatedBatch{b, s, size}, nil
 }
 
 type simulatedBatch struct {
 	backend.Batch
-	gpu  *simulatedGPU
-	size int
-}
-
-// Inputs simulates a slow copy. The batcher calls it once for each slot that it writes.
-func (b simulatedBatch) Inputs() [][]byte {
-	time.Sleep(b.gpu.perCopy)
-	return b.Batch.Inputs()
+	session *simulatedSession
+	size    int
 }
 
 func (b simulatedBatch) Run() ([]outputs.Output, error) {
-	b.gpu.running.Lock()
-	defer b.gpu.running.Unlock()
-	end := time.Now().Add(b.gpu.overhead + time.Duration(b.size)*b.gpu.perSample)
+	if !b.session.gpu.isInstant {
+		return b.session.gpu.run(b.Batch, b.size)
+	}
+	if first, ok := b.session.firstOutputs.Load(b.size); ok {
+		return first.([]outputs.Output), nil //nolint:forcetypeassert // The map has one type of value.
+	}
 	out, err := b.Batch.Run()
-	time.Sleep(time.Until(end))
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	// The outputs are copied, because they belong to this batch only until its next run.
+	out = slices.Clone(out)
+	for i, o := range out {
+		out[i].Shape = slices.Clone(o.Shape)
+		out[i].Data = slices.Clone(o.Data)
+	}
+	b.session.firstOutputs.Store(b.size, out)
+	return out, nil
 }
