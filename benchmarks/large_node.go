@@ -17,6 +17,9 @@ type largeNode struct {
 	threads, cameras int
 	capacity         float64 // capacity is the most that the hardware can judge, in frames per second.
 	guard            float64 // guard is the fraction of the capacity that the node must reach.
+	batchSizes       string  // batchSizes replaces the model's batch sizes, unless it is empty. It is a list in YAML.
+	// isNew is true if the baseline commit cannot simulate this hardware, so nothing is compared with it.
+	isNew bool
 }
 
 // oneCamera measures whether a single stream gets enough credits to keep many workers busy.
@@ -31,16 +34,18 @@ func oneCamera() largeNode {
 	}
 }
 
-// gpuPrefill measures a GPU that needs 80 ms to fill a batch of 8, and 80 ms to run it. It uses several cameras, so
-// that the credits limit neither commit.
-func gpuPrefill() largeNode {
+// gpuLanes measures a GPU on which a run needs 8 ms of copies and launches that can overlap with other runs, and 4 ms
+// of computing that cannot. With a batch of one, the node must keep three runs in flight to keep this GPU busy.
+func gpuLanes() largeNode {
 	return largeNode{
-		what:      "filling takes as long as running",
-		failpoint: "gpu:40ms+5ms+10ms",
-		threads:   2,
-		cameras:   4,
-		capacity:  100,
-		guard:     0.8,
+		what:       "8 ms of a run overlap, and 4 ms do not",
+		failpoint:  "gpu:4ms+0s+8ms",
+		batchSizes: "[1]",
+		threads:    2,
+		cameras:    4,
+		capacity:   250,
+		guard:      0.85,
+		isNew:      true,
 	}
 }
 
@@ -55,7 +60,7 @@ func (c largeNode) run(ctx context.Context, s *suite) error {
 	row := rowOf(s.id, c.what, Bar{Guard: c.guard * c.capacity}, "frames/s", ours...)
 	row.Raw = fmt.Sprintf("at most %.0f frames/s", c.capacity)
 	s.add(row)
-	if s.BeforeFailpoints == "" {
+	if s.BeforeFailpoints == "" || c.isNew {
 		return nil
 	}
 	before, err := c.measure(ctx, s, s.BeforeFailpoints)
@@ -81,11 +86,18 @@ func (c largeNode) measure(ctx context.Context, s *suite, program string) (rates
 	if err := writeRecipe(recipes, gpuModel); err != nil {
 		return nil, err
 	}
+	models := s.Models
+	if c.batchSizes != "" {
+		models = filepath.Join(dir, "models")
+		if err := writeGPUModel(s.Models, models, c.batchSizes); err != nil {
+			return nil, err
+		}
+	}
 	n, err := startNodeProcess(ctx, nodeConfig{
 		program:   program,
 		dir:       dir,
 		recipes:   recipes,
-		models:    s.Models,
+		models:    models,
 		env:       []string{"ASSAY_FAILPOINT=" + c.failpoint},
 		overrides: []string{fmt.Sprint("inference.threads=", c.threads)},
 	})

@@ -68,19 +68,10 @@ type peerProcess struct {
 // startMosec starts a mosec server, warms it up, and leaves it suspended. The argument variant selects the model's ONNX
 // file, and setting lists environment variables. The returned target keeps at most `window` requests in flight.
 func startMosec(ctx context.Context, w *peerWorkload, variant, setting string, window int) (target, error) {
-	spec, err := w.peerSpec()
-	if err != nil {
-		return nil, err
-	}
-	text, err := json.Marshal(spec)
-	if err != nil {
-		return nil, err
-	}
 	if strings.Contains(setting, floatSetting) {
 		variant = ""
 	}
-	env := append(strings.Fields(setting), "SPEC="+string(text), "MODEL="+w.graphFile(variant))
-	s, err := launchMosec(ctx, w, env)
+	s, err := launchMosec(ctx, w, "mosec_server.py", variant, setting)
 	if err != nil {
 		return nil, err
 	}
@@ -92,15 +83,24 @@ func startMosec(ctx context.Context, w *peerWorkload, variant, setting string, w
 	return t, nil
 }
 
-// launchMosec starts mosec and waits until a test request succeeds.
-func launchMosec(ctx context.Context, w *peerWorkload, env []string) (*peerProcess, error) {
+// launchMosec starts a script of the folder peers, and waits until a test request succeeds.
+func launchMosec(ctx context.Context, w *peerWorkload, script, variant, setting string) (*peerProcess, error) {
+	spec, err := w.peerSpec()
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(spec)
+	if err != nil {
+		return nil, err
+	}
+	env := append(strings.Fields(setting), "SPEC="+string(text), "MODEL="+w.graphFile(variant))
 	addrs, err := childnode.FreeAddrs(1)
 	if err != nil {
 		return nil, err
 	}
 	host, port, _ := strings.Cut(addrs[0], ":")
 	s := &peerProcess{
-		cmd:  exec.Command(w.config.Python, "mosec_server.py"),
+		cmd:  exec.Command(w.config.Python, script),
 		addr: addrs[0],
 		log:  filepath.Join(w.dir, "mosec-"+port+".log"),
 		done: make(chan struct{}),

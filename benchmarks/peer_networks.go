@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// This file builds two common networks with random weights, which run as fast as trained ones. Their last layers have
+// This file builds common networks with random weights, which run as fast as trained ones. Their last layers have
 // small weights beside a large bias, so that every runtime and precision gives nearly the same answer.
 
 const (
@@ -24,7 +25,24 @@ type attributes = map[string]any
 // network is an ONNX graph that is being built.
 type network struct {
 	onnx.Extension
+	networkOptions
 	random *rand.Rand
+}
+
+// networkOptions are the ways in which a network can differ from the default export, which has a fixed batch of one.
+type networkOptions struct {
+	dynamicBatch bool
+	// findsNothingInBlack makes a detector find no object in a black image. Its golden set can then have a good part
+	// beside the defective one, which shows the node that the objects are defects.
+	findsNothingInBlack bool
+}
+
+// batchAxis returns the length of the batch axis as a graph declares it, where -1 is a dynamic length.
+func (o networkOptions) batchAxis() int64 {
+	if o.dynamicBatch {
+		return -1
+	}
+	return 1
 }
 
 // tensor is an image tensor with its number of channels.
@@ -33,15 +51,16 @@ type tensor struct {
 	channels int
 }
 
-func newNetwork(side int64) (*network, tensor) {
-	n := &network{random: rand.New(rand.NewPCG(1, 2))}
-	n.Inputs = []onnx.Tensor{{Name: networkInput, Type: "float32", Shape: []int64{1, 3, side, side}}}
+func newNetwork(side int64, o networkOptions) (*network, tensor) {
+	n := &network{networkOptions: o, random: rand.New(rand.NewPCG(1, 2))}
+	n.Inputs = []onnx.Tensor{{Name: networkInput, Type: "float32", Shape: []int64{o.batchAxis(), 3, side, side}}}
 	return n, tensor{networkInput, 3}
 }
 
-// file ends the graph with the node that was added last.
+// file ends the graph with the node that was added last. The shape is that of one sample's output.
 func (n *network) file(shape ...int64) ([]byte, error) {
 	n.Nodes[len(n.Nodes)-1].Outputs = []string{networkOutput}
+	shape = append([]int64{n.batchAxis()}, shape...)
 	n.Outputs = []onnx.Tensor{{Name: networkOutput, Type: "float32", Shape: shape}}
 	return onnx.Extend(onnx.Empty("benchmark"), n.Extension)
 }
@@ -60,6 +79,12 @@ func (n *network) constant(w onnx.Weight) string {
 
 func (n *network) ints(values ...int64) string {
 	return n.constant(onnx.Weight{Shape: []int{len(values)}, Ints: values})
+}
+
+// reshape gives each sample a new shape.
+func (n *network) reshape(x string, shape ...int64) string {
+	batch := max(n.batchAxis(), 0) // Reshape keeps the length of an axis for which it gets 0.
+	return n.op("Reshape", nil, x, n.ints(append([]int64{batch}, shape...)...))
 }
 
 func (n *network) floats(values []float32, shape ...int) string {
@@ -122,8 +147,8 @@ func (n *network) split(x tensor, channels int) (first, second tensor) {
 }
 
 // resNet50 returns torchvision's ResNet-50 for 224 px, with its batch normalisation folded, and with a softmax.
-func resNet50() ([]byte, error) {
-	n, x := newNetwork(224)
+func resNet50(o networkOptions) ([]byte, error) {
+	n, x := newNetwork(224, o)
 	x = n.maxPool(n.relu(n.conv(x, 64, 7, 2, 1)), 3, 2)
 	for stage, blocks := range []int{3, 4, 6, 3} {
 		width := 64 << stage
@@ -145,7 +170,7 @@ func resNet50() ([]byte, error) {
 	bias[0] = 3
 	weights := n.weights(headGain, networkClasses, x.channels)
 	n.op("Softmax", nil, n.op("Gemm", attributes{"transB": 1}, features, weights, n.floats(bias, networkClasses)))
-	return n.file(1, networkClasses)
+	return n.file(networkClasses)
 }
 
 // silu is Ultralytics' module Conv.
@@ -176,35 +201,40 @@ func (n *network) upsample(x tensor) tensor {
 
 const yoloSide = 640
 
-// yolov8n returns YOLOv8n for 640 px, as Ultralytics 8.0 to 8.3 export it. It finds a few objects in every image.
-func yolov8n() ([]byte, error) {
-	n, x := newNetwork(yoloSide)
-	x = n.c2f(n.silu(n.silu(x, 16, 3, 2), 32, 3, 2), 32, 1, true)
-	p3 := n.c2f(n.silu(x, 64, 3, 2), 64, 2, true)
-	p4 := n.c2f(n.silu(p3, 128, 3, 2), 128, 2, true)
-	pyramid := []tensor{n.silu(n.c2f(n.silu(p4, 256, 3, 2), 256, 1, true), 128, 1, 1)}
+func yolov8n(o networkOptions) ([]byte, error) { return yolov8(16, o) }
+
+func yolov8s(o networkOptions) ([]byte, error) { return yolov8(32, o) }
+
+// yolov8 returns YOLOv8 for 640 px, as Ultralytics 8.0 to 8.3 export it. The width is the number of channels of its
+// first layer. It finds a few objects in every image.
+func yolov8(width int, o networkOptions) ([]byte, error) {
+	n, x := newNetwork(yoloSide, o)
+	x = n.c2f(n.silu(n.silu(x, width, 3, 2), 2*width, 3, 2), 2*width, 1, true)
+	p3 := n.c2f(n.silu(x, 4*width, 3, 2), 4*width, 2, true)
+	p4 := n.c2f(n.silu(p3, 8*width, 3, 2), 8*width, 2, true)
+	pyramid := []tensor{n.silu(n.c2f(n.silu(p4, 16*width, 3, 2), 16*width, 1, true), 8*width, 1, 1)}
 	for i := range 3 {
 		pyramid = append(pyramid, n.maxPool(pyramid[i], 5, 1))
 	}
-	p5 := n.silu(n.concat(pyramid...), 256, 1, 1)
-	middle := n.c2f(n.concat(n.upsample(p5), p4), 128, 1, false)
-	small := n.c2f(n.concat(n.upsample(middle), p3), 64, 1, false)
-	medium := n.c2f(n.concat(n.silu(small, 64, 3, 2), middle), 128, 1, false)
-	large := n.c2f(n.concat(n.silu(medium, 128, 3, 2), p5), 256, 1, false)
-	return n.file(1, 4+networkClasses, int64(n.detect(small, medium, large)))
+	p5 := n.silu(n.concat(pyramid...), 16*width, 1, 1)
+	middle := n.c2f(n.concat(n.upsample(p5), p4), 8*width, 1, false)
+	small := n.c2f(n.concat(n.upsample(middle), p3), 4*width, 1, false)
+	medium := n.c2f(n.concat(n.silu(small, 4*width, 3, 2), middle), 8*width, 1, false)
+	large := n.c2f(n.concat(n.silu(medium, 8*width, 3, 2), p5), 16*width, 1, false)
+	return n.file(4+networkClasses, int64(n.detect(small, medium, large)))
 }
 
 // detect adds Ultralytics' module Detect for the strides 8, 16 and 32, and returns the number of anchors.
 func (n *network) detect(levels ...tensor) (anchors int) {
-	const bins, objects = 16, 4 // bins is the length of the distribution of each side of a box.
+	const bins = 16 // bins is the length of the distribution of each side of a box.
 	var rows []string
 	var xs, ys, strides []float32
 	for level, x := range levels {
-		branch := func(channels int) tensor {
-			return n.conv(n.silu(n.silu(x, 64, 3, 1), 64, 3, 1), channels, 1, 1, headGain)
+		branch := func(hidden, channels int) tensor {
+			return n.conv(n.silu(n.silu(x, hidden, 3, 1), hidden, 3, 1), channels, 1, 1, headGain)
 		}
-		both := n.concat(branch(4*bins), branch(networkClasses))
-		rows = append(rows, n.op("Reshape", nil, both.name, n.ints(1, int64(both.channels), -1)))
+		both := n.concat(branch(4*bins, 4*bins), branch(levels[0].channels, networkClasses))
+		rows = append(rows, n.reshape(both.name, int64(both.channels), -1))
 		stride := 8 << level
 		for cell := range yoloSide / stride * yoloSide / stride {
 			xs = append(xs, float32(cell%(yoloSide/stride))+0.5)
@@ -219,23 +249,33 @@ func (n *network) detect(levels ...tensor) (anchors int) {
 	}
 	all := tensor{n.op("Concat", attributes{"axis": 2}, rows...), 4*bins + networkClasses}
 	distributions, classes := n.split(all, 4*bins)
-	sides := n.op("Reshape", nil, distributions.name, n.ints(1, 4, bins, -1))
+	sides := n.reshape(distributions.name, 4, bins, -1)
 	sides = n.op("Softmax", attributes{"axis": 1}, n.op("Transpose", attributes{"perm": []int{0, 2, 1, 3}}, sides))
-	sides = n.op("Reshape", nil, n.op("Conv", nil, sides, n.floats(steps, 1, bins, 1, 1)), n.ints(1, 4, -1))
+	sides = n.reshape(n.op("Conv", nil, sides, n.floats(steps, 1, bins, 1, 1)), 4, -1)
 	before, after := n.split(tensor{sides, 4}, 2)
 	centres := n.floats(append(xs, ys...), 1, 2, anchors)
 	low, high := n.op("Sub", nil, centres, before.name), n.op("Add", nil, centres, after.name)
 	centre := n.op("Div", nil, n.op("Add", nil, low, high), n.floats([]float32{2}))
 	boxes := n.op("Concat", attributes{"axis": 1}, centre, n.op("Sub", nil, high, low))
-
-	bias := make([]float32, networkClasses*anchors)
-	for i := range bias {
-		bias[i] = -8
-	}
-	for i := range objects { // These cells lie on the diagonal of the finest grid.
-		bias[i*anchors+(i+1)*16*(yoloSide/8+1)] = 2
-	}
-	scores := n.op("Sigmoid", nil, n.op("Add", nil, classes.name, n.floats(bias, 1, networkClasses, anchors)))
+	scores := n.op("Sigmoid", nil, n.op("Add", nil, classes.name, n.objectBias(anchors)))
 	n.op("Concat", attributes{"axis": 1}, n.op("Mul", nil, boxes, n.floats(strides, 1, anchors)), scores)
 	return anchors
+}
+
+// objectBias returns the bias of each class at each anchor, which decides where the detector finds objects.
+func (n *network) objectBias(anchors int) string {
+	const objects, absent, present = 4, -8, 2
+	bias := slices.Repeat([]float32{absent}, networkClasses*anchors)
+	for i := range objects { // These cells lie on the diagonal of the finest grid.
+		bias[i*anchors+(i+1)*16*(yoloSide/8+1)] = present
+	}
+	name := n.floats(bias, 1, networkClasses, anchors)
+	if !n.findsNothingInBlack {
+		return name
+	}
+	// The limit is `absent` if the image's central pixel is black, and above `present` from a grey value of 3 on.
+	const centre = yoloSide / 2
+	pixel := n.op("Slice", nil, networkInput, n.ints(0, centre, centre), n.ints(1, centre+1, centre+1), n.ints(1, 2, 3))
+	brightness := n.op("Mul", nil, n.reshape(pixel, 1, 1), n.floats([]float32{1000}))
+	return n.op("Min", nil, name, n.op("Add", nil, brightness, n.floats([]float32{absent})))
 }

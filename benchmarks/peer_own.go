@@ -3,6 +3,7 @@ package benchmarks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"image"
 	"log/slog"
 	"path/filepath"
@@ -19,10 +20,13 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+// networkBuilder returns the ONNX file of a network.
+type networkBuilder func(networkOptions) ([]byte, error)
+
 // ownModelCase returns a workload with a plant's own float model. The node gets the variants that `assay models optimize`
 // would add, whereas mosec and the earlier commit get the float file. The command itself would drop the variants of a
 // network with random weights, so the benchmark builds them.
-func ownModelCase(name, title, manifest string, graph func() ([]byte, error)) peerCase {
+func ownModelCase(name, title, manifest string, graph networkBuilder) peerCase {
 	c := peerCase{
 		name:   name,
 		title:  title,
@@ -44,8 +48,10 @@ func ownModelCase(name, title, manifest string, graph func() ([]byte, error)) pe
 const bfloat16Bar = 0.95
 
 const (
-	networkLabels    = "labels: [a, b, c, d, e, f]\n"
-	resNet50Manifest = networkLabels + `task: classify
+	networkLabels = "labels: [a, b, c, d, e, good]\n"
+	// importedBatchSizes is what `assay models import` writes for a graph with a dynamic batch axis.
+	importedBatchSizes = "batch_sizes: [1, 2, 4, 8]\n"
+	resNet50Manifest   = networkLabels + `task: classify
 inputs:
   - {name: images, layout: NCHW, width: 224, height: 224, color: rgb, scale: 0.003921569,
      resize: stretch, interpolation: linear, decode: scaled}
@@ -60,7 +66,7 @@ nms: {iou: 0.45}
 `
 )
 
-func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, graph func() ([]byte, error)) error {
+func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, graph networkBuilder) error {
 	rt, err := runtimes.New(runtimes.Config{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
@@ -72,14 +78,14 @@ func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, gra
 	w.model = "own"
 	w.colour = true
 	w.floatModels = filepath.Join(w.dir, "float")
-	file, errGraph := graph()
+	file, errGraph := graph(networkOptions{})
 	files := map[string][]byte{models.GraphFile: file, models.ManifestFile: []byte(manifest)}
 	write := func(root string) error { return train.WriteFiles(filepath.Join(root, w.model, "1"), files) }
 	if err := errors.Join(
 		errGraph,
 		write(w.floatModels),
-		w.drawOwnFrames(),
-		w.writeRecipe(`"*": {review_at: 1}`),
+		w.drawOwnFrames(largeFrames),
+		w.writeRecipe(passEverything),
 	); err != nil {
 		return err
 	}
@@ -107,9 +113,9 @@ func (w *peerWorkload) prepareOwnModel(ctx context.Context, manifest string, gra
 }
 
 // drawOwnFrames makes colour JPEGs of 640 px from photographs.
-func (w *peerWorkload) drawOwnFrames() (err error) {
+func (w *peerWorkload) drawOwnFrames(count int) (err error) {
 	size := image.Pt(yoloSide, yoloSide)
-	w.frames, err = drawFrames(largeFrames, w.format, func(i int) (image.Image, error) {
+	w.frames, err = drawFrames(count, inspection.FormatJPEG, func(i int) (image.Image, error) {
 		photo := []string{"coffee.jpg", "chelsea.jpg", "astronaut.jpg"}[i%3]
 		return drawPhotoAt(size, filepath.Join(w.config.Source, "inference/testdata/reference/pictures", photo), i)
 	})
@@ -118,6 +124,33 @@ func (w *peerWorkload) drawOwnFrames() (err error) {
 		w.frames[i].Image.Height = size.Y
 	}
 	return err
+}
+
+// goldenSet returns a golden set that expects the given detections in each of its JPEG images. The caller must add the
+// images' files.
+func goldenSet(found [][]inspection.Candidate) (set models.Golden) {
+	set.ReportAt = 0.3
+	set.Tolerance = models.Tolerance{Score: peerScoreTolerance, BoxPx: 4, MaskIoU: 1, Heatmap: 1}
+	for i, candidates := range found {
+		golden := models.GoldenImage{Image: fmt.Sprintf("golden/frame-%d.jpg", i)}
+		for _, c := range candidates {
+			if b := c.Box; c.Score >= set.ReportAt {
+				box := []float64{b.X1, b.Y1, b.X2, b.Y2}
+				golden.Expect = append(golden.Expect, models.GoldenCandidate{Class: c.Class, Score: c.Score, Box: box})
+			}
+		}
+		set.Images = append(set.Images, golden)
+	}
+	return set
+}
+
+// addGoldenSet adds JPEG frames to the files of a model, as a golden set that expects the given detections.
+func addGoldenSet(files map[string][]byte, frames []inspection.Frame, found [][]inspection.Candidate) {
+	set := goldenSet(found)
+	for i, golden := range set.Images {
+		files[golden.Image] = frames[i].Image.Data.Bytes()
+	}
+	files[models.ManifestFile] = append(files[models.ManifestFile], set.Text()...)
 }
 
 // quantizeModel returns the int8 graph of a float model in dir, and a golden set with the float graph's answer for the
@@ -136,15 +169,7 @@ func quantizeModel(
 	if err != nil {
 		return nil, set, err
 	}
-	set.ReportAt = 0.3
-	set.Tolerance = models.Tolerance{Score: peerScoreTolerance, BoxPx: 4, MaskIoU: 1, Heatmap: 1}
-	set.Images = []models.GoldenImage{{Image: "golden/frame.jpg"}}
-	for _, c := range found[0] {
-		if b := c.Box; c.Score >= set.ReportAt {
-			expected := models.GoldenCandidate{Class: c.Class, Score: c.Score, Box: []float64{b.X1, b.Y1, b.X2, b.Y2}}
-			set.Images[0].Expect = append(set.Images[0].Expect, expected)
-		}
-	}
+	set = goldenSet(found[:1])
 	repo, err := models.Open(models.Dir(dir))
 	if err != nil {
 		return nil, set, err

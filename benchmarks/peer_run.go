@@ -221,20 +221,12 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 // startNode starts a node, adds it to the comparison under the given name, and warms it up.
 func (r *comparison) startNode(ctx context.Context, name string, config nodeConfig) (*nodeTarget, error) {
 	work := r.work
-	config.dir = filepath.Join(work.dir, fmt.Sprint("node", len(r.all)))
-	config.recipes = cmp.Or(config.recipes, work.recipes())
-	config.models = cmp.Or(config.models, work.models())
 	config.benchmarkID = func() string { return work.name }
 	if work.overheadBar > 0 {
 		config.overrides = append(config.overrides, "listen.pprof=true")
 	}
-	child, err := startNodeProcess(ctx, config)
+	node, err := work.startNode(ctx, config)
 	if err != nil {
-		return nil, err
-	}
-	node, err := newNodeTarget(ctx, child, work)
-	if err != nil {
-		child.Stop()
 		return nil, err
 	}
 	s := &contender{PeerColumn: PeerColumn{Name: name}, target: node}

@@ -139,6 +139,9 @@ type peerWorkload struct {
 	// is taught.
 	beforeRecipes, beforeModels string
 
+	// streams and window are the number of cameras, and of frames in flight. Zero means defaultStreams and inFlight.
+	streams, window int
+
 	manifest  models.Manifest
 	reference reference
 }
@@ -156,6 +159,8 @@ const (
 	peerReportAt = 0.1
 	// optimisedVariant is the name of the quantised version that Assay creates from a user's model.
 	optimisedVariant = "int8"
+	// passEverything is a recipe's rule that reports all detections, but lets every frame pass.
+	passEverything = `"*": {review_at: 1}`
 	// taughtKeeps describes which images the recipe of a taught product saves.
 	taughtKeeps = "every frame, most passed ones reduced, as `assay teach` writes it"
 )
@@ -212,6 +217,25 @@ func newPeerWorkload(ctx context.Context, c PeersConfig, row peerCase) (*peerWor
 		}
 	}
 	return w, nil
+}
+
+// startNode starts a node in a folder of its own, and connects the cameras. The node has the workload's recipes and
+// models, unless the configuration names others.
+func (w *peerWorkload) startNode(ctx context.Context, config nodeConfig) (_ *nodeTarget, err error) {
+	if config.dir, err = os.MkdirTemp(w.dir, "node"); err != nil {
+		return nil, err
+	}
+	config.recipes = cmp.Or(config.recipes, w.recipes())
+	config.models = cmp.Or(config.models, w.models())
+	child, err := startNodeProcess(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	node, err := newNodeTarget(ctx, child, w)
+	if err != nil {
+		child.Stop()
+	}
+	return node, err
 }
 
 // hasOptimisedGraph reports whether the model has a quantised variant that Assay may use but mosec does not.
@@ -278,7 +302,7 @@ func (w *peerWorkload) teachWith(ctx context.Context, program, cli, recipeDir, m
 	dir := filepath.Join(w.dir, "teacher")
 	defer os.RemoveAll(dir)
 	node, err := childnode.Launch(ctx, program, dir,
-		"recipes.dir=", "models.dir="+w.config.BackboneDir, "inference.measure=0s")
+		"recipes.dir=", "models.dir="+w.config.BackboneDir, "models.providers=[cpu]", "inference.measure=0s")
 	if err != nil {
 		return err
 	}
@@ -383,7 +407,7 @@ func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return w.writeRecipe(`"*": {review_at: 1}`)
+	return w.writeRecipe(passEverything)
 }
 
 // writeRecipe writes the workload's recipe file. The argument rules has the entries of the key "classes". The recipe

@@ -100,7 +100,8 @@ const (
 	idMixedDeadlines = "mixed-deadlines"
 	idCameraCount    = "camera-count"
 	idGPUDeadlines   = "gpu-deadlines"
-	idGPUPrefill     = "gpu-prefill"
+	idGPULanes       = "gpu-lanes"
+	idGPUHostCPU     = "gpu-host-cpu"
 	idOneCamera      = "one-camera"
 	idSteadyLine     = "steady-line"
 	idObjectsCPU     = "objects-cpu"
@@ -134,7 +135,8 @@ func benchmarks() []benchmark {
 		{id: idOverload, run: lastingOverload},
 		{id: idCapacity, run: statedCapacity},
 		{id: idGPUDeadlines, run: gpuDeadlines},
-		{id: idGPUPrefill, run: gpuPrefill().run},
+		{id: idGPULanes, run: gpuLanes().run},
+		{id: idGPUHostCPU, run: gpuHostCPU},
 		{id: idOneCamera, run: oneCamera().run},
 		{id: idObjectsCPU, run: objectsCPU},
 		{id: idObjectsGPU, run: objectsGPU},

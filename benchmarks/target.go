@@ -1,6 +1,7 @@
 package benchmarks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ type nodeTarget struct {
 // newNodeTarget connects a load generator to a node. It uses shared memory if w.sharedMemory is set, and otherwise
 // loopback TCP, as the competing server (mosec) does.
 func newNodeTarget(ctx context.Context, n *nodeProcess, w *peerWorkload) (*nodeTarget, error) {
-	config := cameraConfig(n.GRPC, w.model, defaultStreams)
+	config := cameraConfig(n.GRPC, w.model, cmp.Or(w.streams, defaultStreams))
 	if w.sharedMemory {
 		config.Addr = "unix://" + n.config.socket()
 		config.SharedMemory = true
@@ -53,7 +54,7 @@ func newNodeTarget(ctx context.Context, n *nodeProcess, w *peerWorkload) (*nodeT
 	return &nodeTarget{n, cameras, loadgen.Options{
 		Frames: w.frames,
 		Margin: time.Millisecond,
-		Window: inFlight,
+		Window: cmp.Or(w.window, inFlight),
 		Check: func(img int, a *assayv1.Answer) bool {
 			j := proto.ToJudgement(a.GetJudgement())
 			found := make([]inspection.Candidate, len(j.Defects))

@@ -9,7 +9,7 @@
 
 # Release 0.6.0. Move this forward after a gain, so that the guards keep the gain.
 baseline=844806224
-mosec=0.9.8
+mosec=$(<benchmarks/peers/mosec-version.txt)
 
 # build_node FILE [TAG] builds the assayd of the current directory.
 build_node() {

@@ -15,7 +15,7 @@ check "Prettier and oxlint" npm --prefix web run --silent lint
 check "ruff format" scripts/ruff.sh format --check --quiet
 check "ruff" scripts/ruff.sh check --quiet
 check "mypy" scripts/mypy.sh
-check "shellcheck" shellcheck scripts/{,targets/}*.sh scripts/testdata/* test/upstream/*.sh deploy/debian/{*.sh,*postinst,*postrm,*prerm} .ci/run
+check "shellcheck" shellcheck scripts/{,gpu/,targets/}*.sh scripts/testdata/* test/upstream/*.sh deploy/debian/{*.sh,*postinst,*postrm,*prerm} .ci/run
 check "actionlint" scripts/go-tool.sh github.com/rhysd/actionlint/cmd/actionlint 1.7.12 .github/workflows/*.yaml
 check "buf format" scripts/buf.sh format --diff --exit-code --exclude-path third_party/google
 check "buf lint" scripts/buf.sh lint

@@ -6,7 +6,7 @@
 # Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-. scripts/env.sh
+. scripts/gpu/build.sh
 
 compat='cuda-compat-impl-595.45.04-h676940d_0.conda'
 compat_sha256=501d1ba0dff19f595f5f5de5d7683b0741aa2e33097310bb53043d7ba0f0b549
@@ -15,13 +15,7 @@ channel=${CONDA_FORGE_MIRROR:-https://conda.anaconda.org/conda-forge}
 scripts/setup.sh gpu
 scripts/setup.sh openvino
 
-# A copy of the library, so that other tests find no CUDA provider beside theirs.
-cuda=$ASSAY_TOOLS/cuda/$ASSAY_ONNXRUNTIME_VERSION
-export ASSAY_TEST_CUDA_LIB=$cuda/libonnxruntime.so.1
-mkdir -p "$cuda"
-cmp -s "$ASSAY_ONNXRUNTIME_OWN" "$ASSAY_TEST_CUDA_LIB" || cp "$ASSAY_ONNXRUNTIME_OWN" "$ASSAY_TEST_CUDA_LIB"
-go run ./cmd/assayd --set "models.onnxruntime=$ASSAY_TEST_CUDA_LIB" \
-  runtime install cuda ${CUDA_WHEELS:+--from "$CUDA_WHEELS"}
+install_cuda go run ./cmd/assayd
 
 export ASSAY_TEST_CUDA_DRIVER=$ASSAY_TOOLS/cuda/${compat%.conda}
 if [ ! -d "$ASSAY_TEST_CUDA_DRIVER" ]; then

@@ -5,6 +5,7 @@ An answer is a flat list with six numbers for each candidate: class, score, x1, 
 SPEC describes the model and its frames (peerSpec in ../peer_workloads.go). The other variables are what a trial varies:
 WORKERS processes with THREADS threads each, and batches of up to BATCH images that wait for WAIT_MS.
 RUNTIME=openvino runs the model in OpenVINO, which computes in bfloat16 wherever the processor has that.
+PROVIDER=cuda runs it in ONNX Runtime's CUDA provider, and NHWC=1 lets that provider choose the layout NHWC.
 SHORTCUT replaces the model's area filter by a much cheaper approximation, which moves the scores a little.
 """
 
@@ -80,7 +81,14 @@ def open_onnxruntime(model: str) -> Run:
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = THREADS
     options.inter_op_num_threads = 1
-    session = onnxruntime.InferenceSession(model, options, providers=["CPUExecutionProvider"])
+    provider = ("CPUExecutionProvider", {})
+    if os.environ.get("PROVIDER") == "cuda":
+        # All else is the provider's default, which includes TF32.
+        choices = {"cudnn_conv_algo_search": "HEURISTIC", "prefer_nhwc": os.environ.get("NHWC", "0")}
+        provider = ("CUDAExecutionProvider", choices)
+    session = onnxruntime.InferenceSession(model, options, providers=[provider])
+    if provider[0] not in session.get_providers():
+        raise RuntimeError(f"{provider[0]} does not load, and ONNX Runtime would use the CPU")
     return lambda outputs, tensor: session.run(outputs, {SPEC.input: tensor})
 
 
@@ -102,19 +110,19 @@ def open_openvino(model: str) -> Run:
     return run
 
 
-def input_shape() -> tuple[int, ...]:
+def input_shape(batch: int = BATCH) -> tuple[int, ...]:
     channels = 1 if SPEC.color == "gray" else 3
     size = (SPEC.height, SPEC.width)
-    return (BATCH, *size, channels) if SPEC.layout == "NHWC" else (BATCH, channels, *size)
+    return (batch, *size, channels) if SPEC.layout == "NHWC" else (batch, channels, *size)
 
 
 class Network:
     """A session with an input tensor that is allocated, and padded, once."""
 
-    def __init__(self):
+    def __init__(self, batch: int = BATCH):
         open_session = open_openvino if os.environ.get("RUNTIME") == "openvino" else open_onnxruntime
         self.run = open_session(os.environ["MODEL"])
-        self.tensor = np.full(input_shape(), SPEC.pad, SPEC.type)
+        self.tensor = np.full(input_shape(batch), SPEC.pad, SPEC.type)
         planes = self.tensor.transpose(0, 3, 1, 2) if SPEC.layout == "NHWC" else self.tensor
         self.planes = planes[:, :, :HEIGHT, :WIDTH]
         self.candidates = YOLOX() if SPEC.decoder == "yolox" else yolov8 if SPEC.decoder == "yolov8" else best_score

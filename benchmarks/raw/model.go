@@ -1,6 +1,7 @@
 package raw
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -136,6 +137,29 @@ func (l *binding) close() {
 			_ = v.Destroy()
 		}
 	}
+}
+
+// Outputs runs the selected graph on one preprocessed input, and returns the outputs that the manifest lists.
+func (m *Model) Outputs(sample []byte) (outs []decode.Output, err error) {
+	session, err := m.session(1, false)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, session.Destroy()) }()
+	l, err := m.newBinding(session, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	copy(l.inputBytes, sample)
+	if err := l.run(); err != nil {
+		return nil, err
+	}
+	outs, err = m.read(l)
+	for i := range outs {
+		outs[i].Data = slices.Clone(outs[i].Data)
+	}
+	return outs, err
 }
 
 // read converts the output tensors of l to the form that package decode expects.

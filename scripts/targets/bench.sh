@@ -16,6 +16,10 @@ choice_peers() { # A node beside mosec on eleven workloads (CASES=taught-raw, BE
   scripts/bench-peers.sh
 }
 
+choice_gpu() { # An NVIDIA card beside mosec, the network alone and the host alone (CASES=yolov8n, PACK=DIR)
+  scripts/bench-gpu.sh
+}
+
 choice_call() { # Single calls over gRPC and HTTP beside streams, with 16 requests in flight; 1 minute
   make -s build
   run_once ./benchmarks '^BenchmarkCall$'
