@@ -51,8 +51,13 @@ choice_opcua() { # asyncua and node-opcua make 3,000 requests, while gateway and
 
 choice_gpu() { # Real models, a device loss and a hang on lavapipe, a software GPU (INSPECTION_DATA=DIR)
   scripts/setup.sh gpu
+  scripts/fine.sh --optional build/bench/fine
   go_acceptance ./test/e2e/gpu
   scripts/test-providers.sh
+}
+
+choice_cuda() { # Real images through trained networks on an NVIDIA card (INSPECTION_DATA=DIR, PACK=DIR)
+  scripts/test-cuda.sh
 }
 
 choice_callers() { # Each route at its maximum beside a line with a budget of 1 s; needs an idle machine

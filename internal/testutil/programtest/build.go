@@ -35,8 +35,14 @@ func Program(t testing.TB, pkg string, tags ...string) string {
 // changed.
 //
 // Build also disables Go's test cache, because the cache would not notice changes to those sources.
+//
+// If $ASSAY_TEST_PROGRAMS names a directory, Build returns that directory and builds nothing. A compiled test can then
+// run on a machine without Go.
 func Build(t testing.TB, pattern string, tags ...string) (dir string) {
 	t.Helper()
+	if dir := os.Getenv("ASSAY_TEST_PROGRAMS"); dir != "" {
+		return dir
+	}
 	testenv.DisableCache(t)
 	once, _ := builds.LoadOrStore(fmt.Sprint(pattern, tags), sync.OnceValues(func() (string, error) {
 		return build(pattern, tags)

@@ -66,17 +66,22 @@ func newLine(t *testing.T, products ...product) *line {
 func (l *line) start() *line {
 	l.T.Helper()
 	l.Start()
-	// Wait longer than usual for the models to load. On the software GPU, a model's self-test can take 15 s on an idle
-	// machine, and exceed testutil.Timeout on a busy machine.
-	poll.Within(l.T, testutil.LongBudget, "the models are loaded", func() error {
-		if status := l.Status(); !status.GetReady() {
+	waitLoaded(l.Node)
+	l.camera = l.NewCamera("cam")
+	return l
+}
+
+// waitLoaded waits longer than usual until a node is ready. On the software GPU, a model's self-test can take 15 s on
+// an idle machine, and exceed testutil.Timeout on a busy machine.
+func waitLoaded(n *testutil.Node) {
+	n.T.Helper()
+	poll.Within(n.T, testutil.LongBudget, "the models are loaded", func() error {
+		if status := n.Status(); !status.GetReady() {
 			return fmt.Errorf("not ready: %q", status.GetReasons())
 		}
 		return nil
 	})
-	l.WaitReady()
-	l.camera = l.NewCamera("cam")
-	return l
+	n.WaitReady()
 }
 
 // send sends each part once, under a new serial.
