@@ -68,6 +68,8 @@ type ModelStatus struct {
 	State       ModelState
 	Message     string   // why the model failed, or why it cannot use a device
 	Devices     []string // IDs of the devices that run the model, preferred device first
+	// CPUOperators lists the types of the operators that the preferred device's provider leaves to the CPU.
+	CPUOperators []string
 	// Added is the revision that added the version. It is zero for a folder that the plant has not accepted.
 	Added ConfigRevision
 }

@@ -16794,6 +16794,11 @@ components:
             - $ref: '#/components/schemas/Revision'
           description: Who added the version, when and why. Absent if the plant has not accepted the version's folder.
           nullable: true
+        cpuOperators:
+          type: array
+          items:
+            type: string
+          description: The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU.
       description: One version of a model.
       required:
         - ref
@@ -16808,6 +16813,7 @@ components:
         - message
         - devices
         - added
+        - cpuOperators
     ModelInput:
       type: object
       properties:

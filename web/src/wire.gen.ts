@@ -7593,6 +7593,8 @@ export interface components {
             devices: string[];
             /** @description Who added the version, when and why. Absent if the plant has not accepted the version's folder. */
             added: components["schemas"]["Revision"] | null;
+            /** @description The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU. */
+            cpuOperators: string[];
         };
         /** @description One input tensor of a model. */
         ModelInput: {

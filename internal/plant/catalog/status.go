@@ -335,6 +335,7 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	if l, ok := loaded[s.Ref]; ok {
 		s.State = modelStates[l.State]
 		s.Devices = l.Devices
+		s.CPUOperators = l.CPUOperators
 		messages := slices.Concat([]string{l.Message}, l.RejectedVariants, l.Fallbacks,
 			[]string{l.Aliasing, m.CropWarning(), e.Note})
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {

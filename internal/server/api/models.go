@@ -163,15 +163,16 @@ func ValidateName(name, version string) error {
 
 func fromModel(m inspection.ModelStatus) *assayv1.Model {
 	out := &assayv1.Model{
-		Ref:         proto.FromModelRef(m.Ref),
-		Task:        m.Task,
-		Description: m.Description,
-		Labels:      m.Labels,
-		Decoder:     m.Decoder,
-		Active:      m.Active,
-		State:       fromModelState(m.State),
-		Message:     m.Message,
-		Devices:     m.Devices,
+		Ref:          proto.FromModelRef(m.Ref),
+		Task:         m.Task,
+		Description:  m.Description,
+		Labels:       m.Labels,
+		Decoder:      m.Decoder,
+		Active:       m.Active,
+		State:        fromModelState(m.State),
+		Message:      m.Message,
+		Devices:      m.Devices,
+		CpuOperators: m.CPUOperators,
 	}
 	if m.Added.Number != 0 {
 		out.Added = proto.FromRevision(m.Added)

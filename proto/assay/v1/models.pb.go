@@ -103,7 +103,9 @@ type Model struct {
 	// The devices on which the model is loaded, such as cpu or cuda:0. The preferred device comes first.
 	Devices []string `protobuf:"bytes,11,rep,name=devices,proto3" json:"devices,omitempty"`
 	// Who added the version, when and why. Absent if the plant has not accepted the version's folder.
-	Added         *Revision `protobuf:"bytes,12,opt,name=added,proto3" json:"added,omitempty"`
+	Added *Revision `protobuf:"bytes,12,opt,name=added,proto3" json:"added,omitempty"`
+	// The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU.
+	CpuOperators  []string `protobuf:"bytes,13,rep,name=cpu_operators,json=cpuOperators,proto3" json:"cpu_operators,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -218,6 +220,13 @@ func (x *Model) GetDevices() []string {
 func (x *Model) GetAdded() *Revision {
 	if x != nil {
 		return x.Added
+	}
+	return nil
+}
+
+func (x *Model) GetCpuOperators() []string {
+	if x != nil {
+		return x.CpuOperators
 	}
 	return nil
 }
@@ -1398,7 +1407,7 @@ var File_assay_v1_models_proto protoreflect.FileDescriptor
 
 const file_assay_v1_models_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x03\n" +
+	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xab\x03\n" +
 	"\x05Model\x12$\n" +
 	"\x03ref\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x03ref\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12 \n" +
@@ -1413,7 +1422,8 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\amessage\x18\n" +
 	" \x01(\tR\amessage\x12\x18\n" +
 	"\adevices\x18\v \x03(\tR\adevices\x12(\n" +
-	"\x05added\x18\f \x01(\v2\x12.assay.v1.RevisionR\x05added\"\x96\x01\n" +
+	"\x05added\x18\f \x01(\v2\x12.assay.v1.RevisionR\x05added\x12#\n" +
+	"\rcpu_operators\x18\r \x03(\tR\fcpuOperators\"\x96\x01\n" +
 	"\n" +
 	"ModelInput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
