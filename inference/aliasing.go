@@ -78,7 +78,7 @@ func (s *aliasingMonitor) warning() string {
 // warnAliasing logs a warning if resizing an image of this size for the model would skip pixels. It is used for sizes
 // that are known before any frame arrives.
 func (e *Engine) warnAliasing(l *loadedModel, size image.Point) {
-	if text, _ := l.aliasing.observe(l.specs, size, size); text != "" {
+	if text, _ := l.aliasing.observe(l.Specs, size, size); text != "" {
 		e.log.Warn("model does not see every pixel", "model", l.ref.Name, "version", l.ref.Version, "why", text)
 	}
 }
@@ -106,7 +106,7 @@ func (e *Engine) warnAliasingForRecipe(in *instance) {
 
 // recordAliasing increments a metric if resizing the frame skips pixels, and logs one warning for each image size.
 func (e *Engine) recordAliasing(l *loadedModel, size, decoded image.Point) {
-	text, skipped := l.aliasing.observe(l.specs, size, decoded)
+	text, skipped := l.aliasing.observe(l.Specs, size, decoded)
 	if skipped {
 		e.metrics.skipped.WithLabelValues(l.ref.Name, l.ref.Version).Inc()
 	}

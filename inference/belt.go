@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -33,16 +33,16 @@ func (e *Engine) FindParts(ctx context.Context, job inspection.Job) (found inspe
 		task := newFrameTask(
 			e,
 			in,
-			in.model.newDispatcher(opts, schedule.Reservation[backend.Session]{}),
+			in.model.dispatch(opts, batch.Reservation{}),
 			&job.Frame,
 			noReference,
 		)
-		if err := task.dispatcher.do(ctx, opts, task); err != nil {
+		if err := task.dispatcher.Do(ctx, opts, task); err != nil {
 			return j, err
 		}
 		found = job.Recipe.Belt.Sight(task.facts, task.answer.Candidates)
 		j.Timings = task.timings
-		j.Device = task.dispatcher.device()
+		j.Device = task.dispatcher.Device()
 		return j, nil
 	})
 	return found, err
@@ -52,7 +52,7 @@ func (e *Engine) FindParts(ctx context.Context, job inspection.Job) (found inspe
 func (in *instance) beltFinder() *instance {
 	r := in.recipe
 	detector := in.models[slices.Index(r.Models(), r.Belt.Detector)]
-	return &instance{recipe: r.Belt.Finder(r.Name), model: detector, colour: detector.specs[0].Colour, viewOf: in}
+	return &instance{recipe: r.Belt.Finder(r.Name), model: detector, colour: detector.Specs[0].Colour, viewOf: in}
 }
 
 // checkBelt checks that a recipe's belt names a detector, and only classes that this detector has. The slice `sources`

@@ -70,7 +70,7 @@ variants: [{name: int8, file: int8.onnx}]
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg := inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: time.Minute, Dir: c.plans}}
+			cfg := inference.Config{Threads: 1, Planning: inference.device.Planning{Budget: time.Minute, Dir: c.plans}}
 			e, err := inference.New(cfg, newORT(t), repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 			if err != nil {
 				t.Fatal(err)

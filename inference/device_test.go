@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,12 +20,21 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+// These are the documented time limits of a device.
+const (
+	defaultRunTimeout    = 5 * time.Second
+	minReturnDelay       = time.Second
+	maxReturnDelay       = time.Minute
+	failureWarningPeriod = 15 * time.Minute
+	maxFailedRuns        = 8
+)
+
 func poisson(perSecond float64) func() time.Duration {
 	random := rand.New(rand.NewPCG(1, 2))
 	return func() time.Duration { return time.Duration(random.ExpFloat64() / perSecond * float64(time.Second)) }
 }
 
-// A GPU runs only one batch at a time. Deadlines must be met regardless of how many CPU threads decode images for it.
+// This GPU gains nothing from a second lane. Deadlines must be met regardless of how many CPU threads decode images for it.
 func TestGPUMeetsDeadlinesWithAnyNumberOfThreads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -152,11 +163,29 @@ func TestQuantizedGraphStaysOnCPU(t *testing.T) {
 		if slices.Contains(gpu.opened, "int8") {
 			t.Errorf("the GPU opened %v, want no int8 graph", gpu.opened)
 		}
-		l := r.loaded[r.model.Digest]
-		active := l.activeReplicas()
-		if len(active) != 2 || active[1].graph != models.DefaultVariant || l.cpu.graph != "int8" {
-			t.Errorf("%d replicas share, and the standby runs %s; want two with the float graph, and int8",
-				len(active), l.cpu.graph)
+		variantsByDevice := func() map[string]bool {
+			var mu sync.Mutex
+			var frames sync.WaitGroup
+			seen := map[string]bool{}
+			for range 200 {
+				frames.Go(func() {
+					j, err := r.Inspect(t.Context(), r.job(150, 8, 0))
+					mustSucceed(t, err)
+					mu.Lock()
+					defer mu.Unlock()
+					seen[j.Device+" "+j.Variant] = true
+				})
+				time.Sleep(3 * ms)
+			}
+			frames.Wait()
+			return seen
+		}
+		if got := variantsByDevice(); !maps.Equal(got, map[string]bool{"webgpu:0 default": true, "cpu default": true}) {
+			t.Errorf("got %v, want both devices to run the float graph", got)
+		}
+		gpu.set(func() { gpu.lost = true })
+		if got := variantsByDevice(); !got["cpu int8"] {
+			t.Errorf("got %v after the loss, want the CPU's own fastest graph", got)
 		}
 	})
 }

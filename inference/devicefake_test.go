@@ -3,13 +3,17 @@
 package inference
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -18,6 +22,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -26,12 +31,15 @@ import (
 // therefore tell which frame an answer belongs to.
 const (
 	echoSampleBytes = 8 * 8
-	echoManifest    = `task: detect
+	// A blind device misses the pixel values from clearDefect on. The first pixel of golden.Noise is darker.
+	clearDefect  = 240
+	echoManifest = `task: detect
 inputs: [{name: x, layout: NCHW, type: uint8, width: 8, height: 8, color: gray, resize: none}]
 output: {decoder: ssd, tensors: {scores: s, boxes: b}}
 labels: [spot]
 batch_sizes: [1, 2, 4, 8, 16, 32]
-golden:
+`
+	echoGolden = `golden:
   images: [{image: golden/a.png, expect: [{class: spot, score: 0.784, box: [2, 2, 6, 6]}]}]
 `
 )
@@ -40,6 +48,10 @@ golden:
 type simulatedDevice struct {
 	id             string
 	overhead, each time.Duration // overhead is the fixed time of a run. `each` is the additional time per sample.
+	// overlap is a further time of each run, which unlike the other two may overlap with other runs.
+	overlap   time.Duration
+	computing chan struct{} // computing admits one run at a time. It is nil for a CPU.
+	memory    int64         // memory is the size of the device's memory. Each lane takes 1 MiB of it.
 
 	mu   sync.Mutex
 	lost bool // lost makes all runs fail until the test clears it.
@@ -47,6 +59,8 @@ type simulatedDevice struct {
 	poisoned bool
 	hang     chan struct{}  // hang, if not nil, blocks every run until the channel is closed.
 	wrong    bool           // wrong makes the model return incorrect scores.
+	blind    bool           // blind makes the model miss every defect, and leaves its weak scores as they are.
+	mixesAt  int            // mixesAt, if it is not 0, is the batch size from which the last slot repeats the first.
 	broken   error          // broken, if not nil, is the error that every run returns.
 	failsOn  byte           // failsOn is a pixel value that makes a batch fail.
 	slowness map[string]int // slowness maps a model variant to the factor by which its run time is multiplied.
@@ -54,6 +68,8 @@ type simulatedDevice struct {
 	sessions, leases    int
 	opened              []string // names of the opened graphs
 	running, mostAtOnce int
+	runs                int
+	tookBytes           bool // tookBytes is true if a float model was opened with byte inputs.
 }
 
 func (d *simulatedDevice) set(change func()) {
@@ -64,7 +80,7 @@ func (d *simulatedDevice) set(change func()) {
 
 func (d *simulatedDevice) info() inspection.Device {
 	provider, _, _ := strings.Cut(d.id, ":")
-	return inspection.Device{ID: d.id, Provider: provider, Name: "simulated"}
+	return inspection.Device{ID: d.id, Provider: provider, Name: "simulated", Memory: d.memory}
 }
 
 func newSimulatedCPU(each time.Duration) *simulatedDevice {
@@ -85,7 +101,14 @@ func (r simulatedRuntime) Open(ctx context.Context, m *models.Model, o backend.O
 		d.opened = append(d.opened, o.Variant)
 	})
 	s := &echoSession{device: d, graph: o.Variant, sizes: m.Manifest.BatchSizes}
-	batch, _ := s.Lease(1)
+	if m.Manifest.Inputs[0].Type != models.Uint8 {
+		s.takesFloats = !o.Bytes
+		d.set(func() { d.tookBytes = d.tookBytes || o.Bytes })
+	}
+	if o.LaneSize > 0 {
+		s.sizes = []int{o.LaneSize}
+	}
+	batch, _ := s.Lease(s.sizes[0])
 	defer batch.Release()
 	runBatch := func() error {
 		_, err := batch.Run()
@@ -101,7 +124,12 @@ type echoSession struct {
 	device *simulatedDevice
 	graph  string
 	sizes  []int
+	// takesFloats is true if the session's input has the pixels divided by 255.
+	takesFloats bool
 }
+
+func (s *echoSession) DeviceMemory() int64    { return 1 << 20 }
+func (s *echoSession) CPUOperators() []string { return []string{"NonZero"} }
 
 func (s *echoSession) BatchSizes() []int   { return s.sizes }
 func (s *echoSession) Device() string      { return s.device.id }
@@ -118,7 +146,19 @@ func (s *echoSession) Close() error {
 
 func (s *echoSession) Lease(size int) (backend.Batch, error) {
 	s.device.set(func() { s.device.leases++ })
-	return &echoBatch{session: s, size: size, input: make([]byte, size*echoSampleBytes)}, nil
+	b := &echoBatch{session: s, size: size, input: make([]byte, size*echoSampleBytes)}
+	if s.takesFloats {
+		b.input = make([]byte, 4*len(b.input))
+	}
+	return b, nil
+}
+
+// firstPixel returns the value from which the model derives a sample's score.
+func (b *echoBatch) firstPixel(at int) byte {
+	if b.session.takesFloats {
+		return byte(math.Round(255 * float64(math.Float32frombits(binary.NativeEndian.Uint32(b.input[4*at*echoSampleBytes:])))))
+	}
+	return b.input[at*echoSampleBytes]
 }
 
 type echoBatch struct {
@@ -142,11 +182,19 @@ func (b *echoBatch) Run() ([]decode.Output, error) {
 	d := b.session.device
 	d.mu.Lock()
 	d.running++
+	d.runs++
 	d.mostAtOnce = max(d.mostAtOnce, d.running)
 	takes := (d.overhead + time.Duration(b.size)*d.each) * time.Duration(max(d.slowness[b.session.graph], 1))
 	hang := d.hang
 	d.mu.Unlock()
+	time.Sleep(d.overlap)
+	if d.computing != nil {
+		d.computing <- struct{}{}
+	}
 	time.Sleep(takes)
+	if d.computing != nil {
+		<-d.computing
+	}
 	if hang != nil {
 		<-hang
 	}
@@ -162,7 +210,13 @@ func (b *echoBatch) Run() ([]decode.Output, error) {
 	b.scores = nil
 	var boxes []float32
 	for at := range b.size {
-		value := b.input[at*echoSampleBytes]
+		value := b.firstPixel(at)
+		if d.mixesAt > 0 && b.size >= d.mixesAt && at == b.size-1 {
+			value = b.firstPixel(0)
+		}
+		if d.blind && value >= clearDefect {
+			value = 0
+		}
 		if value == d.failsOn && value != 0 {
 			return nil, errors.New("an empty tensor")
 		}
@@ -185,6 +239,7 @@ type deviceRig struct {
 	registry *prometheus.Registry
 	recipe   *inspection.Recipe
 	model    inspection.ModelRef
+	reported atomic.Pointer[inspection.Disagreement]
 }
 
 // rigConfig describes a deviceRig.
@@ -196,6 +251,11 @@ type rigConfig struct {
 	auto     bool
 	threads  int               // the default is 2
 	variants map[string][]byte // variants maps the name of each additional model variant to its graph.
+	manifest string            // the default is echoManifest with echoGolden
+	graph    []byte            // graph is the file model.onnx, which the simulated devices do not read.
+	plans    string            // plans is the folder of cached plans. The default is a new one.
+	// knownDefects lists the pixel values of the product's known defects.
+	knownDefects []byte
 }
 
 // newDeviceRig returns an engine on simulated devices, with no model loaded. At the end of the test, it checks that no
@@ -207,8 +267,8 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 	}
 	config := Config{
 		Threads:  2,
-		Planning: PlanningConfig{Budget: 3 * time.Second, Dir: t.TempDir()},
-		Devices:  DeviceConfig{Auto: c.auto, List: c.unusable},
+		Planning: device.Planning{Budget: 3 * time.Second, Dir: cmp.Or(c.plans, t.TempDir())},
+		Devices:  device.Selection{Auto: c.auto, List: c.unusable},
 	}
 	if c.threads > 0 {
 		config.Threads = c.threads
@@ -216,11 +276,26 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 	rt := simulatedRuntime{backend.CPU: c.cpu}
 	for _, d := range c.listed {
 		rt[d.id] = d
+		if d.id != backend.CPU {
+			d.computing = make(chan struct{}, 1)
+		}
 		config.Devices.List = append(config.Devices.List, d.info())
 	}
 	r := &deviceRig{t: t, registry: prometheus.NewRegistry(), recipe: goldenRecipe()}
+	config.OnDisagreement = func(d inspection.Disagreement) {
+		r.reported.Store(&d)
+	}
+	config.KnownDefects = func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame] {
+		return func(yield func(inspection.Frame) bool) {
+			for _, value := range c.knownDefects {
+				if !yield(r.job(value, 8, 0).Frame) {
+					return
+				}
+			}
+		}
+	}
 	var err error
-	r.Engine, err = New(config, rt, echoModels(t, c.variants), "n", slog.New(slog.DiscardHandler), r.registry)
+	r.Engine, err = New(config, rt, echoModels(t, c), "n", slog.New(slog.DiscardHandler), r.registry)
 	mustSucceed(t, err)
 	t.Cleanup(func() {
 		mustSucceed(t, r.Close())
@@ -229,9 +304,6 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 			d.set(func() {
 				if d.sessions != 0 || d.leases != 0 {
 					t.Errorf("%s: %d sessions and %d leases are left", d.id, d.sessions, d.leases)
-				}
-				if d.id != backend.CPU && d.mostAtOnce > 1 {
-					t.Errorf("%s got %d runs at the same time, want one", d.id, d.mostAtOnce)
 				}
 			})
 		}
@@ -254,14 +326,17 @@ func (r *deviceRig) load() {
 	mustSucceed(r.t, err)
 }
 
-func echoModels(t *testing.T, variants map[string][]byte) *models.Repository {
+func echoModels(t *testing.T, c rigConfig) *models.Repository {
 	t.Helper()
-	manifest := echoManifest
+	manifest := cmp.Or(c.manifest, echoManifest+echoGolden)
 	files := fstest.MapFS{
 		"spots/1/model.onnx":   {Data: []byte("g")},
 		"spots/1/golden/a.png": {Data: goldenPNG(t)},
 	}
-	for name, graph := range variants {
+	if c.graph != nil {
+		files["spots/1/model.onnx"].Data = c.graph
+	}
+	for name, graph := range c.variants {
 		manifest += fmt.Sprintf("variants: [{name: %s, file: %[1]s.onnx}]\n", name)
 		files["spots/1/"+name+".onnx"] = &fstest.MapFile{Data: graph}
 	}

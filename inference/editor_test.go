@@ -112,18 +112,6 @@ func TestTrialOfAWholeOrTiledFrameIsJudged(t *testing.T) {
 	}
 }
 
-func TestFrameDoesNotWaitForAWarmUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := toolsEngine(t, &spotRuntime{}, &spotRuntime{})
-		frame := spotJob(t, e, lineModel)
-		wantFail(t, e, frame)
-		mustSucceed(t, e.runWarmUp(t.Context(), e.cpu, 1, func() error {
-			wantFail(t, e, frame)
-			return nil
-		}))
-	})
-}
-
 func TestDiscardedTrialSavesNoCrops(t *testing.T) {
 	e := toolsEngine(t, &spotRuntime{}, &spotRuntime{})
 	job := asTrial(spotJob(t, e, "brightness: {min: 100}"))

@@ -13,9 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
-	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -42,9 +43,9 @@ type Config struct {
 	Queue int
 	// MaxBatchDelay is how long a partial batch may wait for more samples. 0 disables waiting.
 	MaxBatchDelay time.Duration
-	Image         imaging.Limits // image size limits; zero fields use imaging.DefaultLimits
-	Planning      PlanningConfig // model profiling; the zero value disables it
-	Devices       DeviceConfig   // the zero value runs every model on the CPU
+	Image         imaging.Limits   // image size limits; zero fields use imaging.DefaultLimits
+	Planning      device.Planning  // model profiling; the zero value disables it
+	Devices       device.Selection // the zero value runs every model on the CPU
 }
 
 func (c Config) orDefault() Config {
@@ -69,27 +70,18 @@ type Engine struct {
 	log          *slog.Logger
 	metrics      *metrics
 	threads      int
-	batcher      *Batcher // the CPU's batcher
-	editor       editorLane
+	devices      *device.Pool
 	workerStates []*workerState
 	limits       imaging.Limits
-	tileSlots    *prioritySemaphore // limits how many decoded frames are being cut into tiles or regions
+	tileSlots    *batch.Semaphore // limits how many decoded frames are being cut into tiles or regions
 	fairness     fairness
 	guests       guests
 	frameImages  imagePool
 
-	devices []*device // all devices in the configured order, including the CPU
-	cpu     *device
-	// shareCPU is true if the configuration lists the CPU as a device. The CPU then shares the load with the
-	// accelerators, instead of being only a fallback.
-	shareCPU      bool
-	autoPlacement bool
-	running       context.Context // cancelled by Close
-	stop          context.CancelFunc
-	supervisors   sync.WaitGroup
-
-	planning PlanningConfig
-	planner  *plan.Planner
+	knownDefects func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame]
+	auditor      auditor
+	running      context.Context // cancelled by Close
+	stop         context.CancelFunc
 
 	// loadMu serialises model loading. It is held during slow I/O, so the code that inspects frames never takes it.
 	loadMu sync.Mutex
@@ -139,29 +131,16 @@ func New(
 		metrics:     newMetrics(reg),
 		threads:     config.Threads,
 		limits:      config.Image,
-		planning:    config.Planning,
-		tileSlots:   newPrioritySemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
+		tileSlots:   batch.NewSemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
 		frameImages: imagePool{limit: config.Threads},
 		instances:   map[instanceKey]*instance{},
 		loaded:      map[string]*loadedModel{},
 		resident:    map[*loadedModel]bool{},
 		states:      map[string]*Status{},
 
-		autoPlacement: config.Devices.Auto,
+		knownDefects: config.KnownDefects,
 	}
-	var err error
-	e.planner, err = plan.New(
-		plan.Config{
-			Dir:     config.Planning.Dir,
-			Budget:  config.Planning.Budget,
-			CPUTime: plan.ProcessCPUTime,
-		},
-		log,
-	)
-	if err != nil {
-		return nil, err
-	}
-	for range config.Threads + editorThreads(config.Threads) {
+	for range config.Threads + device.EditorThreads(config.Threads) {
 		w, err := imaging.NewWorker(config.Image)
 		if err != nil {
 			e.closeWorkerStates()
@@ -174,13 +153,20 @@ func New(
 			converted: imaging.NewImage(),
 		})
 	}
+	var err error
+	if e.devices, err = device.New(device.Config{
+		Threads:        config.Threads,
+		Batching:       batch.Config{Queue: config.Queue, MaxDelay: config.MaxBatchDelay},
+		Metrics:        e.metrics.batches,
+		Image:          config.Image,
+		Planning:       config.Planning,
+		Devices:        config.Devices,
+		OnDisagreement: config.OnDisagreement,
+	}, rt, log, reg); err != nil {
+		e.closeWorkerStates()
+		return nil, err
+	}
 	e.running, e.stop = context.WithCancel(context.Background())
-	if err := errors.Join(e.startDevices(config), e.startEditorLane(config)); err != nil {
-		return nil, errors.Join(err, e.Close())
-	}
-	if reg != nil {
-		reg.MustRegister(deviceCollector{e})
-	}
 	return e, nil
 }
 
@@ -197,7 +183,7 @@ func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		defer leave()
 	}
 	if job.Priority == inspection.PriorityLine || !job.Deadline.IsZero() {
-		defer close(e.editor.noteFrame())
+		defer close(e.devices.NoteFrame())
 	}
 	j, err := e.fairness.judge(&job, func(standing schedule.Standing) (inspection.Judgement, error) {
 		return e.inspect(ctx, job, standing)
@@ -207,6 +193,7 @@ func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		return inspection.Judgement{}, err
 	}
 	e.metrics.totals.addFrame(&job, j.Timings.Queue)
+	e.sampleForAudit(job, &j)
 	return j, nil
 }
 
@@ -222,6 +209,16 @@ func (e *Engine) inspect(
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
+	return e.inspectWith(ctx, job, in, standing)
+}
+
+// inspectWith judges a frame with an instance that the caller has acquired, and releases that instance.
+func (e *Engine) inspectWith(
+	ctx context.Context,
+	job inspection.Job,
+	in *instance,
+	standing schedule.Standing,
+) (inspection.Judgement, error) {
 	ref := in.referenceFor(&job.Frame)
 	if ref == nil {
 		e.releaseInstance(in)
@@ -234,9 +231,7 @@ func (e *Engine) inspect(
 	}
 	opts := taskOptionsOf(&job)
 	opts.Standing = standing
-	if job.Trial != nil {
-		opts.editor = &e.editor
-	}
+	opts.Trial = job.Trial != nil
 	if in.model == nil {
 		return e.inspectTools(ctx, &job, opts, in, ref, reduction)
 	}
@@ -245,12 +240,12 @@ func (e *Engine) inspect(
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
-	s := newFrameTask(e, in, in.model.newDispatcher(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
+	s := newFrameTask(e, in, in.model.dispatch(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
 	s.reduction = reduction
 	if len(grid.Tiles) > 1 {
 		err = e.inspectTiled(ctx, opts, s, grid)
 	} else {
-		err = s.dispatcher.do(ctx, opts, s)
+		err = s.dispatcher.Do(ctx, opts, s)
 	}
 	if errors.Is(err, inspection.ErrNotLocated) {
 		return s.judgeNotLocated(&job, err), nil
@@ -262,13 +257,13 @@ func (e *Engine) inspect(
 }
 
 // taskOptionsOf returns the scheduling options of a frame.
-func taskOptionsOf(job *inspection.Job) TaskOptions {
+func taskOptionsOf(job *inspection.Job) batch.Options {
 	source := schedule.Source{
 		Recipe: job.Recipe.Name,
 		View:   job.Frame.View,
 		Format: job.Frame.Image.Format,
 	}
-	opts := TaskOptions{
+	opts := batch.Options{
 		Priority: job.Priority,
 		Origin:   job.Origin,
 		Deadline: job.Deadline,
@@ -316,22 +311,13 @@ func (e *Engine) observe(job *inspection.Job, t inspection.Timings) {
 // device. It is safe to call more than once.
 func (e *Engine) Close() error {
 	e.stop()
-	e.supervisors.Wait()
 	e.loadMu.Lock()
 	defer e.loadMu.Unlock()
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
-	if e.editor.batcher != nil {
-		e.editor.batcher.Close()
-	}
-	for _, d := range e.accelerators() { // close the accelerators first, as their frames may fall back to the CPU
-		d.goCall(d.batcher.Close)
-		d.awaitIdleOrHung()
-	}
-	if e.cpu != nil && e.cpu.batcher != nil {
-		e.cpu.batcher.Close()
-	}
+	e.devices.Stop()
+	e.auditor.running.Wait()
 	e.mu.Lock()
 	instances := e.instances
 	e.instances = map[instanceKey]*instance{}
@@ -339,9 +325,7 @@ func (e *Engine) Close() error {
 	for _, in := range instances {
 		e.freeInstance(in)
 	}
-	for _, d := range e.accelerators() {
-		d.awaitIdleOrHung()
-	}
+	e.devices.AwaitDrivers()
 	e.closeWorkerStates()
 	return nil
 }

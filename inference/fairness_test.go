@@ -9,30 +9,25 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
 )
 
 // do calls run for one frame, and records whether the camera missed its deadline. It mirrors what Engine.Inspect does.
-func (f *fairness) do(camera string, due time.Time, run func(TaskOptions) error) error {
+func (f *fairness) do(camera string, due time.Time, run func(batch.Options) error) error {
 	job := inspection.Job{Deadline: due}
 	job.Frame.Key.Camera = camera
 	_, err := f.judge(&job, func(s schedule.Standing) (inspection.Judgement, error) {
-		return inspection.Judgement{}, run(TaskOptions{Deadline: due, Standing: s})
+		return inspection.Judgement{}, run(batch.Options{Deadline: due, Standing: s})
 	})
 	return err
 }
 
-func (g *prioritySemaphore) snapshot() []slotPool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return slices.Clone(g.pools[:])
-}
-
 // twoCores simulates a two-core engine, and returns a function that judges one frame in 14 ms. If withTools is true,
 // that function acquires a frame slot and then runs the model twice, for 7 ms each.
-func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
+func twoCores(t *testing.T, withTools bool) func(batch.Options) error {
 	t.Helper()
 	takes := 14*ms + 26 // Add a few nanoseconds, so that no two events happen at exactly the same time.
 	if withTools {
@@ -40,26 +35,26 @@ func twoCores(t *testing.T, withTools bool) func(TaskOptions) error {
 	}
 	d := st.Device{Sizes: []int{1}, Takes: func(int) time.Duration { return takes }}
 	s := &simulatedSession{device: d, kind: backend.CPU}
-	b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100})
+	b, err := startBatcher(batch.CPUConfig{Workers: 2, Config: batch.Config{Queue: 100}})
 	mustSucceed(t, err)
 	t.Cleanup(b.Close)
 	mustSucceed(t, b.SetCurve(s, curveOf(d)))
-	run := func(opts TaskOptions) error { return b.Do(t.Context(), s, opts, noTask{}) }
+	run := func(opts batch.Options) error { return b.Do(t.Context(), s, opts, noTask{}) }
 	if !withTools {
 		return run
 	}
-	slots := newPrioritySemaphore(2, 100, "")
-	slots.observe(TaskOptions{}, 2*takes)
-	return func(opts TaskOptions) error {
+	slots := batch.NewSemaphore(2, 100, "")
+	slots.Observe(batch.Options{}, 2*takes)
+	return func(opts batch.Options) error {
 		latest := func() (time.Time, bool) { return b.LatestAdmission(s, opts) }
-		if err := slots.acquire(t.Context(), opts, latest); err != nil {
+		if err := slots.Acquire(t.Context(), opts, latest); err != nil {
 			return err
 		}
-		defer slots.release(opts)
+		defer slots.Release(opts)
 		if err := run(opts); err != nil {
 			return err
 		}
-		return run(TaskOptions{Deadline: opts.Deadline})
+		return run(batch.Options{Deadline: opts.Deadline})
 	}
 }
 
@@ -104,21 +99,5 @@ func TestCamerasShareRefusalsEvenly(t *testing.T) {
 				t.Errorf("%s, tools %t: got shares in time of %.2f, want %.2f each", c.name, withTools, inTime, even)
 			}
 		}
-	}
-}
-
-func TestWorkerIsPinnedWhileBusyAndNotStarved(t *testing.T) {
-	var p pinning
-	now := time.Unix(1000, 0)
-	if p.wanted(now.Add(-pinFor), now) {
-		t.Error("a worker of a quiet node is pinned")
-	}
-	p.observe(time.Second, 700*ms, now)
-	if !p.wanted(now, now) {
-		t.Error("a busy worker that gets 70 % of its core is not pinned")
-	}
-	p.observe(time.Second, 250*ms, now)
-	if later := now.Add(starvedPause); p.wanted(now, now) || !p.wanted(later, later) {
-		t.Error("a worker that gets 25 % of its core must leave it, and try again later")
 	}
 }

@@ -1,8 +1,6 @@
 package inference
 
 import (
-	"slices"
-
 	"github.com/assay-vision/assay/inference/tiling"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -42,8 +40,7 @@ func (e *Engine) forecast(job *inspection.Job) inspection.Forecast {
 			return inspection.Forecast{}
 		}
 	}
-	_, f := in.model.chooseReplica(opts, followingTiles(opts, in, grid))
-	return f
+	return in.model.Forecast(opts, followingTiles(opts, in, grid))
 }
 
 // Concurrency returns how many frames like the one in job must be in flight to keep this node's devices busy. For
@@ -56,15 +53,9 @@ func (e *Engine) Concurrency(job inspection.Job) int {
 	if in == nil {
 		return 0
 	}
-	samples := e.threads // A CPU's batch sizes do not count, because a single sample keeps a worker busy.
+	samples := e.threads
 	for _, l := range in.models {
-		ofModel := e.threads
-		for _, r := range l.activeReplicas() {
-			if !r.device.isCPU() {
-				ofModel += acceleratorBatches * slices.Max(r.session.BatchSizes())
-			}
-		}
-		samples = max(samples, ofModel)
+		samples = max(samples, l.Concurrency())
 	}
 	tiles := 1
 	if ref := in.referenceFor(&job.Frame); in.model != nil && ref != nil && job.Frame.Image.Data.Len() > 0 {

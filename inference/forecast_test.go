@@ -11,8 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inference/batch"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -23,7 +22,7 @@ import (
 func forecastErrors(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: d.Executors, Queue: 1024})
+		b, err := startBatcher(batch.CPUConfig{Workers: d.Executors, Config: batch.Config{Queue: 1024}})
 		mustSucceed(t, err)
 		s := &simulatedSession{device: d, kind: d.Name}
 		mustSucceed(t, b.SetCurve(s, curveOf(d)))
@@ -33,8 +32,8 @@ func forecastErrors(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.
 		for _, a := range trace {
 			time.Sleep(a.At - time.Since(start))
 			synctest.Wait()
-			opts := TaskOptions{Deadline: start.Add(a.Due())}
-			f := b.Forecast(s, opts, schedule.Reservation[backend.Session]{})
+			opts := batch.Options{Deadline: start.Add(a.Due())}
+			f := b.Forecast(s, opts, batch.Reservation{})
 			callers.Go(func() {
 				arrival := time.Now()
 				if b.Do(context.Background(), s, opts, noTask{}) == nil {

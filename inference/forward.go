@@ -7,11 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/reduced"
-	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -37,7 +36,7 @@ func (e *Engine) ForecastReduction(job inspection.Job) (bytes int, f inspection.
 	if bytes = in.reducedBytes(&job.Frame); bytes == 0 {
 		return 0, f
 	}
-	return bytes, e.batcher.Forecast(stagingSession{}, in.reductionOptions(&job), schedule.Reservation[backend.Session]{})
+	return bytes, e.devices.CPU().Forecast(batch.NoModel, in.reductionOptions(&job), batch.Reservation{})
 }
 
 // reducedBytes estimates the size of a frame's reduced image. It returns 0 unless all tools of the frame's view are
@@ -51,7 +50,7 @@ func (in *instance) reducedBytes(f *inspection.Frame) (bytes int) {
 	if in.colour != imaging.Gray && imaging.HasColour(f.Image) {
 		channels = 3
 	}
-	inputPixels := func(l *loadedModel) int { return l.specs[0].Width * l.specs[0].Height }
+	inputPixels := func(l *loadedModel) int { return l.Specs[0].Width * l.Specs[0].Height }
 	if in.model != nil {
 		if !in.model.seesOnlyInput() {
 			return 0
@@ -74,7 +73,7 @@ func (in *instance) reducedBytes(f *inspection.Frame) (bytes int) {
 
 // reductionOptions returns the scheduling options for reducing a frame. For a model on the whole frame, reducing is the
 // same work as filling the model's input, so the two share their time estimate.
-func (in *instance) reductionOptions(job *inspection.Job) TaskOptions {
+func (in *instance) reductionOptions(job *inspection.Job) batch.Options {
 	opts := taskOptionsOf(job)
 	if in.model == nil {
 		opts.Source.Tool = reductionTool
@@ -98,10 +97,10 @@ func (e *Engine) Reduce(ctx context.Context, job inspection.Job) (inspection.Red
 		e.releaseInstance(in)
 		return inspection.Reduction{}, errNotReducible
 	}
-	defer close(e.editor.noteFrame())
+	defer close(e.devices.NoteFrame())
 	job.Frame.Image.Data.Ref()
 	t := &reduceTask{engine: e, in: in, reference: ref, job: &job, enqueued: time.Now()}
-	if err := e.batcher.Do(ctx, stagingSession{}, in.reductionOptions(&job), t); err != nil {
+	if err := e.devices.CPU().Do(ctx, batch.NoModel, in.reductionOptions(&job), t); err != nil {
 		return inspection.Reduction{}, err
 	}
 	if t.result.Image == nil && t.result.Judgement == nil {
@@ -121,7 +120,7 @@ type reduceTask struct {
 	result    inspection.Reduction
 }
 
-var _ Task = (*reduceTask)(nil)
+var _ batch.Task = (*reduceTask)(nil)
 
 // Fill implements Task.
 func (t *reduceTask) Fill(worker int, _ [][]byte) error {
@@ -187,9 +186,9 @@ func (t *reduceTask) reduceRegions(worker int) error {
 }
 
 // fillAndDiscard lets a task fill a sample of the model that is never run.
-func (t *reduceTask) fillAndDiscard(worker int, model *loadedModel, task Task) error {
+func (t *reduceTask) fillAndDiscard(worker int, model *loadedModel, task batch.Task) error {
 	w := t.engine.workerStates[worker]
-	size := model.specs[0].SampleBytes()
+	size := model.Specs[0].SampleBytes()
 	w.sample = slices.Grow(w.sample[:0], size)[:size]
 	return task.Fill(worker, [][]byte{w.sample})
 }

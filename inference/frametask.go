@@ -6,7 +6,9 @@ import (
 	"image"
 	"time"
 
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -17,7 +19,7 @@ import (
 type frameTask struct {
 	engine     *Engine
 	in         *instance
-	dispatcher *dispatcher
+	dispatcher *device.Dispatcher
 	// templates contains the image of a good part, prepared once for each model input. It is nil if the recipe uses no
 	// template.
 	templates []*imaging.Template
@@ -49,11 +51,11 @@ type frameTask struct {
 	distributions [][]inspection.Candidate
 }
 
-var _ Task = (*frameTask)(nil)
+var _ batch.Task = (*frameTask)(nil)
 
 // newFrameTask returns the task that runs a model on frame f. The task keeps the frame's image and the loaded recipe in
 // memory until its Release method is called.
-func newFrameTask(e *Engine, in *instance, r *dispatcher, f *inspection.Frame, ref *reference) *frameTask {
+func newFrameTask(e *Engine, in *instance, r *device.Dispatcher, f *inspection.Frame, ref *reference) *frameTask {
 	s := &frameTask{
 		engine:     e,
 		in:         in,
@@ -88,7 +90,7 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 	if err != nil {
 		return err
 	}
-	for i, spec := range s.in.model.specs {
+	for i, spec := range specsFor(s.in.model, s.dispatcher) {
 		var template *imaging.Template
 		if s.templates != nil {
 			template = s.templates[i]
@@ -108,6 +110,14 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 	s.filled = time.Now()
 	s.timings.ComputeInput = s.filled.Sub(decoded)
 	return nil
+}
+
+// specsFor describes the tensors that a task must fill. The dispatcher is nil if the frame is only being reduced.
+func specsFor(model *loadedModel, d *device.Dispatcher) []imaging.Spec {
+	if d == nil {
+		return model.Specs
+	}
+	return d.Specs()
 }
 
 // view says where the model's input was cut from the frame. It is zero if the model sees the whole frame.
@@ -141,7 +151,7 @@ func (s *frameTask) decode(t *workerState) error {
 		// Clear the worker's buffer afterwards, so that it keeps no pointer into this frame's data.
 		defer frame.Clear()
 	}
-	specs := s.in.model.specs
+	specs := s.in.model.Specs
 	if specs[0].Colour != s.in.colour { // The locator needs colour, although the model does not.
 		specs = []imaging.Spec{{Colour: s.in.colour}}
 	}
@@ -162,7 +172,7 @@ func (s *frameTask) decode(t *workerState) error {
 		} else if err != nil {
 			return err
 		}
-		if frame, err = frame.For(s.in.model.specs[0], t.converted); err != nil {
+		if frame, err = frame.For(s.in.model.Specs[0], t.converted); err != nil {
 			return err
 		}
 		if !s.isPainted() {
@@ -244,7 +254,7 @@ func (s *frameTask) Read(outs []decode.Output, at int, start, end time.Time) (er
 	s.timings.Queue += start.Sub(s.filled)
 	s.timings.ComputeInfer = end.Sub(start)
 	from := time.Now()
-	if s.answer, err = s.in.model.decoder.Decode(outs, at, s.place); err != nil {
+	if s.answer, err = s.in.model.Decoder.Decode(outs, at, s.place); err != nil {
 		return fmt.Errorf("read the model's answer: %w", err)
 	}
 	if s.answer.Distribution != nil {
@@ -274,9 +284,9 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		Misshapen:       s.misshapen,
 		InputMismatch:   s.outOfDomain,
 		Candidates:      s.answer.Candidates,
-		AnomalyLabels:   anomalyLabels(&s.in.model.source.Manifest),
+		AnomalyLabels:   anomalyLabels(&s.in.model.Source.Manifest),
 		CrossClassIoU:   s.in.model.agnosticIoU,
-		Classifies:      s.in.model.source.Manifest.Task == models.TaskClassify,
+		Classifies:      s.in.model.Source.Manifest.Task == models.TaskClassify,
 		TruncationScore: s.answer.TruncatedAt,
 		Lighting:        s.lighting,
 		Distributions:   s.distributions,
@@ -308,8 +318,8 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	s.engine.observe(job, s.timings)
 	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
-	judgement.Device = s.dispatcher.device()
-	judgement.Variant = s.dispatcher.variant()
+	judgement.Device = s.dispatcher.Device()
+	judgement.Variant = s.dispatcher.Variant()
 	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
 		judgement.Reduced = s.reduction.encode(s.facts)
 	}

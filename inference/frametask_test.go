@@ -8,6 +8,7 @@ import (
 	"image/jpeg"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -39,7 +40,7 @@ func TestAlignmentDisablesScaledDecoding(t *testing.T) {
 		s := &frameTask{
 			in: &instance{
 				recipe: &inspection.Recipe{Reference: inspection.ReferenceSpec{Align: align}},
-				model:  &loadedModel{specs: []imaging.Spec{spec}},
+				model:  &loadedModel{Model: &device.Model{Specs: []imaging.Spec{spec}}},
 			},
 			image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
 		}

@@ -3,6 +3,7 @@ package inference
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
@@ -78,10 +80,9 @@ func play(
 	note func(a st.Arrival, inTime bool),
 ) {
 	t.Helper()
-	b, err := startBatcher(BatcherConfig{Workers: workers, Queue: 1024})
-	mustSucceed(t, err)
+	b, model, stop := startExecutor(t, s, workers)
 	if curve != nil {
-		mustSucceed(t, b.SetCurve(s, curve))
+		mustSucceed(t, b.SetCurve(model, curve))
 	}
 	start := time.Now()
 	var mu sync.Mutex
@@ -91,12 +92,12 @@ func play(
 		time.Sleep(a.At - time.Since(start))
 		callers.Go(func() {
 			due := start.Add(a.Due())
-			err := fair.do("camera", due, func(opts TaskOptions) error {
+			err := fair.do("camera", due, func(opts batch.Options) error {
 				// One worker means a GPU. As in dispatcher.do, disable fairness between cameras on a GPU.
 				if workers == 1 {
 					opts.Standing = schedule.Standing{}
 				}
-				return b.Do(context.Background(), s, opts, noTask{})
+				return b.Do(context.Background(), model, opts, noTask{})
 			})
 			now := time.Now()
 			mu.Lock()
@@ -108,7 +109,40 @@ func play(
 		})
 	}
 	callers.Wait()
-	b.Close()
+	stop()
+}
+
+// oneSize restricts a session to the batch size of a lane.
+type oneSize struct {
+	backend.Session
+	size int
+}
+
+func (s oneSize) BatchSizes() []int { return []int{s.size} }
+
+// startExecutor returns a CPU with the given workers, or else an accelerator with one lane for each batch size.
+func startExecutor(t *testing.T, s backend.Session, workers int) (_ *batch.Batcher, _ batch.Model, stop func()) {
+	t.Helper()
+	config := batch.Config{Queue: 1024}
+	if s.Device() == backend.CPU {
+		b, err := startBatcher(batch.CPUConfig{Workers: workers, Config: config})
+		mustSucceed(t, err)
+		return b.Batcher, s, b.Close
+	}
+	a, err := batch.NewAccelerator(config, slog.New(slog.DiscardHandler), batch.NewMetrics(nil))
+	mustSucceed(t, err)
+	var lanes []*batch.Lane
+	for _, size := range s.BatchSizes() {
+		lane, err := batch.OpenLane(func() (backend.Session, error) { return oneSize{s, size}, nil })
+		mustSucceed(t, err)
+		lanes = append(lanes, lane)
+	}
+	return a.Batcher, batch.NewLanes(s.Device(), lanes, nil), func() {
+		a.Close()
+		for _, lane := range lanes {
+			mustSucceed(t, lane.Close())
+		}
+	}
 }
 
 // timeScale slows all devices down, so that many simulated seconds cost few events.

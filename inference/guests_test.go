@@ -2,13 +2,14 @@ package inference
 
 import (
 	"errors"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inference/batch"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -44,12 +45,12 @@ func TestAPeersBacklogMakesNoLocalLineLate(t *testing.T) {
 			for range 4 {
 				wg.Go(func() {
 					for time.Sleep(time.Second); time.Now().Before(end); time.Sleep(10 * ms) {
-						opts := TaskOptions{
+						opts := batch.Options{
 							Line:     "backlog",
 							Origin:   inspection.OriginGuest,
 							Deadline: time.Now().Add(time.Minute),
 						}
-						f := d.batcher.Forecast(d.sessions[0], opts, opts.reservation(c.samples-1))
+						f := d.batcher.Forecast(d.sessions[0], opts, opts.ReservationOf(c.samples-1))
 						leave, err := accepted.admit(f, opts.Deadline)
 						if errors.Is(err, inspection.ErrOverloaded) {
 							continue
@@ -102,8 +103,8 @@ func TestForecastsAllowForShares(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		wait := func(line string) time.Duration {
-			opts := TaskOptions{Line: line, Deadline: time.Now().Add(5 * time.Second)}
-			return d.batcher.Forecast(d.sessions[0], opts, schedule.Reservation[backend.Session]{}).Wait
+			opts := batch.Options{Line: line, Deadline: time.Now().Add(5 * time.Second)}
+			return d.batcher.Forecast(d.sessions[0], opts, batch.Reservation{}).Wait
 		}
 		if steady, flood := wait("steady"), wait("flood"); steady > device.Takes(1) || flood < 2500*ms {
 			t.Errorf(
@@ -122,7 +123,11 @@ func TestTheLineAboveItsShareIsNamed(t *testing.T) {
 		simulated.Sizes = simulated.Sizes[:1]
 		d := newSharedDevice(t, simulated)
 		defer d.batcher.Close()
-		e := &Engine{tileSlots: d.slots, devices: []*device{{Device: inspection.Device{ID: backend.CPU}, batcher: d.batcher}}}
+		e, err := New(Config{Threads: simulated.Executors}, nil, nil, "n", slog.New(slog.DiscardHandler), nil)
+		mustSucceed(t, err)
+		defer e.Close()
+		d.batcher = e.devices.CPU()
+		mustSucceed(t, d.batcher.SetCurve(d.sessions[0], curveOf(simulated)))
 		d.fair = &e.fairness
 		play := func(lines ...simulatedLine) []inspection.Excess {
 			var wg sync.WaitGroup
@@ -155,13 +160,13 @@ func TestTheLineAboveItsShareIsNamed(t *testing.T) {
 
 func TestAFullSemaphoreRefusesTheLineAboveItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newPrioritySemaphore(1, 4, "")
+		g := batch.NewSemaphore(1, 4, "")
 		var wg sync.WaitGroup
 		refused := map[string]int{}
 		for _, line := range []string{"a", "a", "a", "a", "a", "a", "a", "b", "b", "b", "b"} {
 			wg.Go(func() {
-				opts := TaskOptions{Line: line}
-				if err := g.acquire(
+				opts := batch.Options{Line: line}
+				if err := g.Acquire(
 					t.Context(),
 					opts,
 					func() (time.Time, bool) { return time.Time{}, false },
@@ -170,7 +175,7 @@ func TestAFullSemaphoreRefusesTheLineAboveItsShare(t *testing.T) {
 					return
 				}
 				time.Sleep(time.Second)
-				g.release(opts)
+				g.Release(opts)
 			})
 			synctest.Wait()
 		}

@@ -3,14 +3,10 @@ package inference
 import (
 	"cmp"
 	"fmt"
-	"sync/atomic"
+	"slices"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
 )
 
 // instanceKey identifies an instance by the digests of its recipe and model.
@@ -43,41 +39,6 @@ type instance struct {
 	jobs int // frames in flight
 	// templateUsers is the number of instances that share the references map.
 	templateUsers *int
-}
-
-// loadedModel is a model that is open on one or more devices. All prepared recipes that use the model share one
-// loadedModel.
-type loadedModel struct {
-	ref    inspection.ModelRef
-	source *models.Model
-	// variants names the model's alternative graphs that the engine may choose from, such as an int8 graph.
-	variants []string
-	// unproven names the variants that the engine must not choose. See models.Manifest.CanProveVariants.
-	unproven []string
-	// forTensors is true if the model was opened for clients that send raw tensors, rather than for a recipe.
-	forTensors  bool
-	decoder     decode.Decoder
-	specs       []imaging.Spec
-	agnosticIoU float64          // IoU threshold of class-agnostic non-maximum suppression; 0 disables it
-	aliasing    *aliasingMonitor // aliasing warns if resizing images for this model skips pixels.
-	madeFor     models.MadeFor
-	refs        int // guarded by Engine.mu
-
-	// cpu is the copy of the model that runs on the CPU, using the variant that is fastest there. It stays loaded even
-	// when an accelerator is in use, so that failover is immediate.
-	cpu       *replica
-	placement atomic.Pointer[placement]
-
-	// rates is the model's measured throughput on each device, in samples per second. This field and the next two are
-	// used to choose the model's devices, and are guarded by Engine.loadMu.
-	rates    map[*device]float64
-	refusals map[*device]error // refusals maps each device that cannot run the model to the reason.
-	// otherCPUGraphs contains the extra model variants loaded on the CPU, by name. They are needed because the CPU can
-	// take over work from a GPU only by running the GPU's variant. A nil entry means that loading failed.
-	otherCPUGraphs map[string]*replica
-
-	lighting        models.Lighting
-	lightingMonitor lightingMonitor
 }
 
 // noReference is the placeholder for recipes that use no template.
@@ -162,39 +123,15 @@ func (e *Engine) freeInstance(in *instance) {
 	}
 }
 
-// releaseModel drops one reference to a model, and unloads the model when no references remain.
-func (e *Engine) releaseModel(l *loadedModel) {
-	e.mu.Lock()
-	l.refs--
-	last := l.refs == 0
-	if last {
-		delete(e.resident, l)
-		e.deleteModelSeries(l.ref.Name)
-	}
-	if last && !l.forTensors {
-		delete(e.loaded, l.ref.Digest)
-		delete(e.states, l.ref.Digest)
-	}
-	e.mu.Unlock()
-	if !last {
+// assignModels sets the fields `model` and `tools` from `models`.
+func (in *instance) assignModels() {
+	r := in.recipe
+	if len(r.Tools) == 0 {
+		in.model = in.models[0]
 		return
 	}
-	l.closeReplicas()
-	if !l.forTensors {
-		e.metrics.drift.DeletePartialMatch(prometheus.Labels{"model": l.ref.Name, "version": l.ref.Version})
-		e.log.Info("model is unloaded", "model", l.ref.Name, "version", l.ref.Version)
+	in.tools = map[string]*loadedModel{}
+	for _, name := range r.ModelTools() {
+		in.tools[name] = in.models[slices.Index(r.Models(), r.Tools[name].Model)]
 	}
-}
-
-// closeReplicas frees all sessions of a model.
-func (l *loadedModel) closeReplicas() {
-	for _, r := range l.placement.Load().replicas {
-		r.close()
-	}
-	for _, r := range l.otherCPUGraphs {
-		if r != nil {
-			r.close()
-		}
-	}
-	l.cpu.close()
 }

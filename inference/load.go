@@ -4,8 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assay-vision/assay/inference/backend"
-	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -18,35 +17,22 @@ func (e *Engine) Load() inspection.Load {
 	}
 	loaded := slices.Collect(maps.Values(e.loaded))
 	e.mu.Unlock()
-	for _, d := range e.devices {
-		if d.batcher != nil {
-			load.Waiting += d.batcher.depth()
-		}
+	for _, b := range e.devices.Batchers() {
+		load.Waiting += b.Depth()
 	}
 	// Report the longest wait of any model. Waits differ even on one device, because each model is batched differently.
 	for _, l := range loaded {
-		_, f := l.chooseReplica(TaskOptions{}, schedule.Reservation[backend.Session]{})
+		f := l.Forecast(batch.Options{}, batch.Reservation{})
 		load.Wait = max(load.Wait, f.Wait)
 	}
 	return load
 }
 
-// depth returns the number of queued samples, excluding low-priority samples (see schedule.Yields).
-func (b *Batcher) depth() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.queue.Len() - b.queue.Yielding()
-}
-
 // Saturated reports whether all CPU workers are busy. If they are, any additional work would delay a frame.
-func (e *Engine) Saturated() bool {
-	b := e.batcher
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.allThreadsTaken || b.isSaturated()
-}
+func (e *Engine) Saturated() bool { return e.devices.CPU().Saturated() }
 
-// isSaturated reports whether there is a request for every worker. mu must be held.
-func (b *Batcher) isSaturated() bool {
-	return b.unanswered+b.queue.Len()-b.queue.Yielding() >= b.config.Workers
-}
+// Devices returns the state of each configured device and of the CPU.
+func (e *Engine) Devices() []inspection.DeviceStatus { return e.devices.Statuses() }
+
+// RunBesideLine calls work on a new thread with a low priority, and waits for it. See device.Pool.RunBesideLine.
+func (e *Engine) RunBesideLine(work func() error) error { return e.devices.RunBesideLine(work) }

@@ -14,11 +14,7 @@ func (e *Engine) Memory(r *inspection.Recipe, m inspection.ModelRef) (sum inspec
 		return sum
 	}
 	for _, l := range in.models {
-		cost := l.cpu.memory()
-		if standby := l.cpu.standby; standby != nil {
-			cost.Own += standby.memory().Own
-			cost.Shared = standby.memory().Shared
-		}
+		cost := l.Memory()
 		sum.Own += cost.Own
 		sum.Shared = max(sum.Shared, cost.Shared)
 	}

@@ -77,7 +77,7 @@ func (f *toolFrame) planObjects(set *objectSet) (tasks []*regionTask) {
 		if o.AtBorder {
 			continue
 		}
-		rule := withRoomForRim(set.region.Each, o, frame, &model.source.Manifest)
+		rule := withRoomForRim(set.region.Each, o, frame, &model.Source.Manifest)
 		area, pose := rule.CropOf(o, frame)
 		window := locate.ObjectWindow(area, pose).Intersect(image.Rect(0, 0, f.facts.Width, f.facts.Height))
 		set.tasks[i] = &regionTask{

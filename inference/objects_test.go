@@ -87,7 +87,7 @@ func TestObjectsShareBatchesAndEnterTheForecast(t *testing.T) {
 		e := objectsEngine(t, spots)
 		job, err := prepareTools(t, e, looseParts)
 		mustSucceed(t, err)
-		mustSucceed(t, e.batcher.SetCurve(spots, schedule.Curve{
+		mustSucceed(t, e.devices.CPU().SetCurve(spots, schedule.Curve{
 			{Size: 1, Expected: 10 * ms, P99: 10 * ms},
 			{Size: 2, Expected: 10 * ms, P99: 10 * ms},
 		}))
@@ -245,7 +245,7 @@ func TestACentreCropHidesNoEndOfAnObject(t *testing.T) {
 	job, err := prepareTools(t, e, strings.Replace(looseParts, ", size_px: 32", "", 1))
 	mustSucceed(t, err)
 	for _, l := range e.loaded { // A manifest may ask for a crop only if its model is a classifier.
-		l.specs[0].Resize = imaging.Crop
+		l.Specs[0].Resize = imaging.Crop
 	}
 	job.Frame.Image = beltWith([]image.Rectangle{image.Rect(100, 60, 132, 66)}, image.Pt(102, 62))
 	j, err := e.Inspect(t.Context(), job)

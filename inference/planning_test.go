@@ -19,6 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
@@ -94,7 +95,7 @@ func (b sleepingParallelBatch) RunParallel() ([]decode.Output, error) {
 // newPlanningEngine returns an engine with two threads that profiles models and caches their plans in dir.
 func newPlanningEngine(t *testing.T, rt backend.Runtime, dir string) *Engine {
 	t.Helper()
-	config := Config{Threads: 2, Planning: PlanningConfig{Budget: time.Minute, Dir: dir, Library: "test 1"}}
+	config := Config{Threads: 2, Planning: device.Planning{Budget: time.Minute, Dir: dir, Library: "test 1"}}
 	e, err := New(config, rt, goldenModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	mustSucceed(t, err)
 	t.Cleanup(func() { mustSucceed(t, e.Close()) })
@@ -117,7 +118,7 @@ func loadAndInspect(t *testing.T, e *Engine, frames int) {
 	}
 }
 
-func profileOf(t *testing.T, e *Engine, remeasure bool) Profile {
+func profileOf(t *testing.T, e *Engine, remeasure bool) device.Profile {
 	t.Helper()
 	p, err := e.Profile(t.Context(), goldenModel, "", remeasure)
 	mustSucceed(t, err)
@@ -275,35 +276,6 @@ func TestVersionWithOtherWeightsInheritsThePlan(t *testing.T) {
 		if _, err := e.Prepare(t.Context(), goldenRecipe()); !errors.Is(err, inspection.ErrGolden) {
 			t.Errorf("with wrong answers: got %v, want ErrGolden", err)
 		}
-	})
-}
-
-func TestUnsharedAndIncompletePlansArePassedOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		version := func(weight float32) *loadedModel {
-			l, err := newLoadedModel(withWeights(t, weight, 1).List()[0].Model)
-			mustSucceed(t, err)
-			return l
-		}
-		first, second := version(1), version(2)
-		rt := newTimedRuntime(fastParallelTime)
-		e := newPlanningEngine(t, rt, t.TempDir())
-		p := profileOf(t, e, true).Plan
-		wantPlan := func(name string, l *loadedModel, want bool) {
-			if _, got := e.cachedPlan(l, e.cpu); got != want {
-				t.Errorf("%s: got a plan: %v, want %v", name, got, want)
-			}
-		}
-		incomplete := p
-		incomplete.Complete = false
-		e.planner.Share(incomplete, e.planKey(first.source.Structure(), first, e.cpu))
-		close(e.editor.noteFrame())
-		wantPlan("an incomplete plan beside a line", second, true)
-		e.editor.newest.Store(nil)
-		wantPlan("an incomplete plan without a line", second, false)
-
-		e.planner.Share(p, e.planKey(first.source.Structure(), first, e.cpu))
-		wantPlan("the next version", second, true)
 	})
 }
 

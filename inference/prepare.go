@@ -3,13 +3,11 @@ package inference
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -65,6 +63,10 @@ func (e *Engine) Retain(
 	if err != nil {
 		return ref, nil, err
 	}
+	if err := e.place(ctx, l); err != nil {
+		e.releaseModel(l)
+		return ref, nil, err
+	}
 	return m.Ref, func() { e.releaseModel(l) }, nil
 }
 
@@ -103,7 +105,12 @@ func (e *Engine) prepareSources(
 		templateUsers: new(1),
 		objectLoads:   &objectLoads{},
 	}
-	if err := e.loadInstance(ctx, in, sources); err != nil {
+	err := e.loadInstance(ctx, in, sources)
+	if err == nil {
+		e.auditKnownDefects(ctx, in)
+		err = e.place(ctx, in.models...)
+	}
+	if err != nil {
 		e.freeInstance(in)
 		return inspection.ModelRef{}, err
 	}
@@ -144,9 +151,9 @@ func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*mode
 			return err
 		}
 		in.models = append(in.models, l)
-		in.usesReference = in.usesReference || needsReference(l.specs)
+		in.usesReference = in.usesReference || device.NeedsReference(l.Specs)
 		if in.colour == imaging.Gray && i < len(r.CheckModels()) {
-			in.colour = l.specs[0].Colour
+			in.colour = l.Specs[0].Colour
 		}
 	}
 	for _, t := range r.Tools {
@@ -158,14 +165,7 @@ func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*mode
 	if r.Reference.Align == inspection.AlignSilhouette && in.colour == imaging.Gray {
 		in.colour = imaging.RGB
 	}
-	if len(r.Tools) == 0 {
-		in.model = in.models[0]
-	} else {
-		in.tools = map[string]*loadedModel{}
-		for _, name := range r.ModelTools() {
-			in.tools[name] = in.models[slices.Index(r.Models(), r.Tools[name].Model)]
-		}
-	}
+	in.assignModels()
 	if !in.usesReference {
 		return nil
 	}
@@ -189,6 +189,9 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 	for _, other := range e.instances {
 		if other.key.model != key.model || !other.recipe.SameReference(r) {
 			continue
+		}
+		if slices.ContainsFunc(other.checkedModels(), (*loadedModel).LacksDefect) {
+			break // This recipe's product may have a known defect, on which the accelerators must first be tested.
 		}
 		in := *other
 		in.key = key
@@ -219,133 +222,6 @@ func (e *Engine) Release(r *inspection.Recipe, m inspection.ModelRef) {
 	if idle {
 		e.freeInstance(in)
 	}
-}
-
-// load returns a new reference to a model, and loads it if needed. Engine.loadMu must be held.
-func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error) {
-	e.mu.Lock()
-	if l := e.loaded[m.Ref.Digest]; l != nil {
-		l.refs++
-		e.mu.Unlock()
-		return l, nil
-	}
-	// Set the status to loading, but keep showing an earlier failure. Loading may be retried every few seconds, so the
-	// user would otherwise rarely see the error.
-	if last := e.states[m.Ref.Digest]; last == nil || last.State != StateFailed {
-		e.states[m.Ref.Digest] = &Status{
-			Model:      m.Ref,
-			State:      StateLoading,
-			BatchSizes: m.Manifest.BatchSizes,
-		}
-	}
-	e.mu.Unlock()
-
-	start := time.Now()
-	l, err := e.open(ctx, m)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	state := e.states[m.Ref.Digest]
-	if errors.Is(err, context.Canceled) { // cancellation does not mean that the model is faulty
-		delete(e.states, m.Ref.Digest)
-		return nil, err
-	}
-	if err != nil {
-		state.State = StateFailed
-		state.Message = err.Error()
-		return nil, err
-	}
-	// e.states is keyed by digest, so state.Model may still name another version with identical content.
-	state.Model = m.Ref
-	state.Message = ""
-	state.State = StateReady
-	e.loaded[m.Ref.Digest] = l
-	e.resident[l] = true
-	running := l.activeReplicas()[0]
-	for _, r := range running.rejected {
-		e.log.Warn("graph is not used", "model", m.Ref.Name, "version", m.Ref.Version, "graph", r.Variant,
-			"reason", r.Reason, "instead", running.graph)
-	}
-	e.log.Info("model is loaded and warm", "model", m.Ref.Name, "version", m.Ref.Version, "device", running.device.ID,
-		"graph", running.graph,
-		"batch_sizes", running.session.BatchSizes(), "golden_images", len(m.Manifest.Golden.Images),
-		"took", time.Since(start))
-	return l, nil
-}
-
-// open opens a model on the CPU and then on its accelerators. A failure on the CPU is an error, but a failure on an
-// accelerator is not. Engine.loadMu must be held.
-func (e *Engine) open(ctx context.Context, m *models.Model) (*loadedModel, error) {
-	l, err := newLoadedModel(m)
-	if err != nil {
-		return nil, err
-	}
-	if l.cpu, err = e.openPlanned(ctx, l, e.cpu); err != nil {
-		return nil, err
-	}
-	if err := e.placeFirst(ctx, l); err != nil {
-		return nil, err
-	}
-	return l, nil
-}
-
-// placeFirst makes the initial choice of accelerators for a model that has just been opened on the CPU. It closes the
-// model if ctx is cancelled.
-func (e *Engine) placeFirst(ctx context.Context, l *loadedModel) error {
-	if s := l.cpu.monitored(); s != nil {
-		l.rates[e.cpu] = s.plan.Choice.Throughput.Rate()
-	}
-	e.place(ctx, l)
-	if err := ctx.Err(); err != nil {
-		l.closeReplicas()
-		return err
-	}
-	return nil
-}
-
-// setLoadStep publishes the current loading step in the model's status.
-func (e *Engine) setLoadStep(m *models.Model, what string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if s := e.states[m.Ref.Digest]; s != nil && s.State == StateLoading {
-		s.Message = what
-	}
-}
-
-// newLoadedModel returns a loadedModel that is not yet open on any device.
-func newLoadedModel(m *models.Model) (*loadedModel, error) {
-	l := &loadedModel{
-		ref:      m.Ref,
-		source:   m,
-		refs:     1,
-		aliasing: new(aliasingMonitor),
-		madeFor:  m.Manifest.MadeFor,
-		lighting: m.Manifest.Lighting,
-
-		lightingMonitor: lightingMonitor{comparesColour: m.Manifest.Training.Colour == models.ColourCompared},
-
-		rates:          map[*device]float64{},
-		refusals:       map[*device]error{},
-		otherCPUGraphs: map[string]*replica{},
-	}
-	for _, name := range m.Manifest.VariantNames() {
-		if name == models.DefaultVariant || m.Manifest.CanProveVariant(name) {
-			l.variants = append(l.variants, name)
-		} else {
-			l.unproven = append(l.unproven, name)
-		}
-	}
-	l.placement.Store(&placement{})
-	var err error
-	if l.specs, err = specsOf(m.Manifest); err != nil {
-		return nil, fmt.Errorf("model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)
-	}
-	if l.decoder, err = decode.New(m.Manifest); err != nil {
-		return nil, fmt.Errorf("model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)
-	}
-	if m.Manifest.NMS.ClassAgnostic {
-		l.agnosticIoU = m.Manifest.NMS.IoU
-	}
-	return l, nil
 }
 
 // toolRuntime returns the runtime for inspection tools that load their own neural networks, such as text recognition.

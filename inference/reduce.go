@@ -62,7 +62,7 @@ func beginReduction(in *instance, f *inspection.Frame) (r reduction) {
 // seesOnlyInput reports whether the model needs nothing but its one resized input image, which can then be stored in
 // place of the whole frame. It returns false for a model with several inputs, or one that uses a template.
 func (l *loadedModel) seesOnlyInput() bool {
-	return len(l.specs) == 1 && !l.specs[0].NeedsReference() && l.madeFor.MaxDifference == 0
+	return len(l.Specs) == 1 && !l.Specs[0].NeedsReference() && l.madeFor.MaxDifference == 0
 }
 
 // binning returns the factor by which an area of a located part is binned for the model.
@@ -70,12 +70,12 @@ func (l *loadedModel) binning(area image.Rectangle) int {
 	if !l.seesOnlyInput() {
 		return 1
 	}
-	return l.specs[0].Binning(area.Size())
+	return l.Specs[0].Binning(area.Size())
 }
 
 // isSurfaceModel reports whether the model is of the kind that teaching makes for surface defects.
 func (l *loadedModel) isSurfaceModel() bool {
-	return l.source.Manifest.Task == models.TaskAnomaly && l.seesOnlyInput()
+	return l.Source.Manifest.Task == models.TaskAnomaly && l.seesOnlyInput()
 }
 
 // encode serialises the inspected pixels of a frame, so that they can be stored in place of the whole image. It returns
@@ -108,7 +108,7 @@ func (s *frameTask) restore(dst *imaging.Image) error {
 	if s.sharedImage != nil || !s.in.model.seesOnlyInput() {
 		return reduced.Lacks("the model needs all pixels")
 	}
-	patch, err := s.reduction.from.Input(s.area(), s.in.model.specs[0].ResizeKey(), s.isPainted())
+	patch, err := s.reduction.from.Input(s.area(), s.in.model.Specs[0].ResizeKey(), s.isPainted())
 	dst.SetInput(patch)
 	s.facts = s.reduction.from.Facts
 	if trained := s.in.model.lighting; trained.IsSet() && patch.MeanColour != nil {
@@ -121,7 +121,7 @@ func (s *frameTask) restore(dst *imaging.Image) error {
 // after the input tensor has been filled.
 func (s *frameTask) keepInput(t *workerState) {
 	r := &s.reduction
-	spec := s.in.model.specs[0]
+	spec := s.in.model.Specs[0]
 	r.copy.Channels = t.image.Channels()
 	if s.in.model.seesOnlyInput() && spec.Width*spec.Height*r.copy.Channels < r.room {
 		r.copy.Patches = []reduced.Patch{t.imaging.LastInput(spec, s.area(), s.place)}
@@ -144,7 +144,7 @@ func (t *regionTask) keptInput() (_ reduced.Patch, ok bool) {
 	if from == nil || t.model == nil || t.object != nil || !t.model.seesOnlyInput() {
 		return reduced.Patch{}, false
 	}
-	patch, err := from.Input(t.area, t.model.specs[0].ResizeKey(), t.isPainted())
+	patch, err := from.Input(t.area, t.model.Specs[0].ResizeKey(), t.isPainted())
 	return patch, err == nil
 }
 
@@ -153,7 +153,7 @@ func (t *regionTask) keptInput() (_ reduced.Patch, ok bool) {
 // the region. An object is always stored at full resolution, because it has no place in the template.
 // Call keepInput after the input tensor has been filled.
 func (t *regionTask) keepInput(w *imaging.Worker) {
-	spec := t.model.specs[0]
+	spec := t.model.Specs[0]
 	isWorthKeeping := spec.Width*spec.Height < t.bytes() || t.isPainted()
 	if t.frame.reduction.room > 0 && t.object == nil && t.model.seesOnlyInput() && isWorthKeeping {
 		t.input = new(w.LastInput(spec, t.area, t.place))

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -68,21 +69,21 @@ func toolAreas(r *inspection.Recipe) (areas []inspection.Area) {
 func (ref *reference) prepareForModel(w *imaging.Worker, in *instance, key string) (err error) {
 	r := in.recipe
 	source := r.Reference.Templates[key]
-	if ref.locator != nil && needsReference(in.model.specs) {
+	if ref.locator != nil && device.NeedsReference(in.model.Specs) {
 		if source, err = ref.locator.Masked(w, source); err != nil {
 			return err
 		}
 	}
 	tile := image.Pt(r.Tiling.Width, r.Tiling.Height)
 	shifts := r.Reference.Align == inspection.AlignTranslation
-	for _, spec := range in.model.specs {
+	for _, spec := range in.model.Specs {
 		t, err := w.NewTiledTemplate(source, spec, shifts, tile)
 		if err != nil {
 			return err
 		}
 		ref.templates = append(ref.templates, t)
 	}
-	return checkTemplateContrast(ref.templates[0], in.model.source)
+	return checkTemplateContrast(ref.templates[0], in.model.Source)
 }
 
 func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key string) error {
@@ -140,7 +141,7 @@ func (ref *reference) cropTemplate(
 	g inspection.Region,
 	model *loadedModel,
 ) error {
-	if model == nil || !needsReference(model.specs) {
+	if model == nil || !device.NeedsReference(model.Specs) {
 		return nil
 	}
 	crop := imaging.NewImage()
@@ -148,14 +149,14 @@ func (ref *reference) cropTemplate(
 	if err := ref.cut(crop, pixels, inspection.Pose{}, g.Rect()); err != nil {
 		return err
 	}
-	for _, spec := range model.specs {
+	for _, spec := range model.Specs {
 		t, err := w.TemplateOf(key, crop, spec)
 		if err != nil {
 			return err
 		}
 		ref.crops[g.Name] = append(ref.crops[g.Name], t)
 	}
-	return checkTemplateContrast(ref.crops[g.Name][0], model.source)
+	return checkTemplateContrast(ref.crops[g.Name][0], model.Source)
 }
 
 // cut copies an area of the part from frame into dst, rotated upright.

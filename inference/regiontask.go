@@ -7,7 +7,9 @@ import (
 	"math"
 	"time"
 
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inference/reduced"
@@ -22,7 +24,7 @@ type locateTask struct {
 	enqueued time.Time
 }
 
-var _ Task = (*locateTask)(nil)
+var _ batch.Task = (*locateTask)(nil)
 
 // Fill implements Task.
 func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
@@ -99,7 +101,9 @@ type regionTask struct {
 	region inspection.Region
 	area   image.Rectangle
 	model  *loadedModel // nil if the tool has no model
-	object *objectCrop  // nil if the region has a fixed place
+	// dispatcher is nil unless the region's model is to run.
+	dispatcher *device.Dispatcher
+	object     *objectCrop // nil if the region has a fixed place
 
 	place      inspection.Placement // place records how the crop was fitted into the model's first input.
 	lighting   string
@@ -122,7 +126,7 @@ type regionTask struct {
 	beyond []image.Rectangle
 }
 
-var _ Task = (*regionTask)(nil)
+var _ batch.Task = (*regionTask)(nil)
 
 // bytes returns the region's area in pixels, which the scheduler uses to estimate the cost of Fill.
 func (t *regionTask) bytes() int { return t.area.Dx() * t.area.Dy() }
@@ -255,10 +259,10 @@ func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 		t.lighting = trained.Deviation(t.meanColour)
 	}
 	templates := t.frame.reference.crops[t.region.Name]
-	if templates == nil && needsReference(t.model.specs) {
+	if templates == nil && device.NeedsReference(t.model.Specs) {
 		return fmt.Errorf("%w: it reaches beyond the frame's template: draw it inside", inspection.ErrNotLocated)
 	}
-	for i, spec := range t.model.specs {
+	for i, spec := range specsFor(t.model, t.dispatcher) {
 		if t.object != nil && spec.Resize == imaging.Crop { // A centre crop would hide both ends of a long object.
 			spec.Resize = imaging.Stretch
 		}
@@ -286,7 +290,7 @@ func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 			return err
 		}
 	}
-	return t.model.source.Manifest.Cells.Tag(slots[0], models.CellOf(t.region))
+	return t.model.Source.Manifest.Cells.Tag(slots[0], models.CellOf(t.region))
 }
 
 // Read implements Task. It decodes the model's output and converts it to frame coordinates.
@@ -298,16 +302,16 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 	t.started = start
 	t.timings.ComputeInfer += end.Sub(start)
 	from := time.Now()
-	if t.answer, err = t.model.decoder.Decode(outs, at, t.place); err != nil {
+	if t.answer, err = t.model.Decoder.Decode(outs, at, t.place); err != nil {
 		return fmt.Errorf("read the model's answer: %w", err)
 	}
 	o := &t.output
 	o.Candidates = t.answer.Candidates
 	o.Distributions = [][]inspection.Candidate{t.answer.Distribution}
 	o.Sorted = t.answer.Sorted
-	o.AnomalyLabels = anomalyLabels(&t.model.source.Manifest)
+	o.AnomalyLabels = anomalyLabels(&t.model.Source.Manifest)
 	o.CrossClassIoU = t.model.agnosticIoU
-	o.Classifies = t.model.source.Manifest.Task == models.TaskClassify
+	o.Classifies = t.model.Source.Manifest.Task == models.TaskClassify
 	o.InputPixel = inputPixel(t.place)
 	o.TruncationScore = t.answer.TruncatedAt
 	o.Lighting = t.lighting

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -62,18 +61,15 @@ const excessMemory = 10 * time.Second
 func (e *Engine) Excesses() (all []inspection.Excess) {
 	now := time.Now()
 	exceeds := map[string]bool{}
-	for _, u := range e.tileSlots.uses() {
+	for _, u := range e.tileSlots.Uses() {
 		exceeds[u.Line] = u.Exceeds
 	}
 	largest := map[string]inspection.Excess{}
-	for _, d := range e.devices {
-		if d.batcher == nil {
-			continue
-		}
-		for _, u := range d.batcher.uses() {
+	for id, b := range e.devices.Batchers() {
+		for _, u := range b.Uses() {
 			exceeds[u.Line] = exceeds[u.Line] || u.Exceeds
 			if u.Part > largest[u.Line].Part {
-				largest[u.Line] = inspection.Excess{Line: u.Line, Device: d.ID, Part: min(u.Part, 1)}
+				largest[u.Line] = inspection.Excess{Line: u.Line, Device: id, Part: min(u.Part, 1)}
 			}
 		}
 	}
@@ -86,11 +82,4 @@ func (e *Engine) Excesses() (all []inspection.Excess) {
 	}
 	slices.SortFunc(all, func(a, b inspection.Excess) int { return cmp.Compare(a.Line, b.Line) })
 	return all
-}
-
-// uses returns each production line's use of the batcher's device.
-func (b *Batcher) uses() []schedule.Use {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.queue.Uses(time.Now())
 }

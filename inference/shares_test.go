@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/schedule"
 	st "github.com/assay-vision/assay/inference/schedule/scheduletest"
 	"github.com/assay-vision/assay/inspection"
@@ -33,22 +34,21 @@ type simulatedLine struct {
 
 // sharedDevice is a real batcher with a simulated device.
 type sharedDevice struct {
-	batcher  *Batcher
+	batcher  *batch.CPU
 	sessions [2]*simulatedSession
-	slots    *prioritySemaphore
+	slots    *batch.Semaphore
 	fair     *fairness
 }
 
 func newSharedDevice(t *testing.T, d st.Device) *sharedDevice {
 	t.Helper()
-	b, err := startBatcher(BatcherConfig{Workers: d.Executors, Queue: 1024})
+	b, err := startBatcher(batch.CPUConfig{Workers: d.Executors, Config: batch.Config{Queue: 1024}})
 	mustSucceed(t, err)
-	shared := &sharedDevice{batcher: b, slots: newPrioritySemaphore(2, 1024, ""), fair: &fairness{}}
+	shared := &sharedDevice{batcher: b, slots: batch.NewSemaphore(2, 1024, ""), fair: &fairness{}}
 	for i := range shared.sessions {
 		shared.sessions[i] = &simulatedSession{device: d, kind: d.Name}
 		mustSucceed(t, b.SetCurve(shared.sessions[i], curveOf(d)))
 	}
-	mustSucceed(t, b.SetCurve(stagingSession{}, stagingCurve))
 	return shared
 }
 
@@ -59,7 +59,7 @@ func (d *sharedDevice) judge(l *simulatedLine, account string) bool {
 	job.Frame.Key = inspection.FrameKey{Line: account, Camera: l.name}
 	session := d.sessions[l.model]
 	_, err := d.fair.judge(&job, func(s schedule.Standing) (j inspection.Judgement, err error) {
-		opts := TaskOptions{Line: account, Deadline: job.Deadline}
+		opts := batch.Options{Line: account, Deadline: job.Deadline}
 		if session.device.Executors > 1 || l.regions > 0 { // As in dispatcher.do, a GPU's queue ignores the Standing.
 			opts.Standing = s
 		}
@@ -71,37 +71,37 @@ func (d *sharedDevice) judge(l *simulatedLine, account string) bool {
 	return err == nil && !time.Now().After(job.Deadline)
 }
 
-func (d *sharedDevice) judgeRegions(ctx context.Context, session backend.Session, opts TaskOptions, regions int) error {
-	first := opts.ofFrame()
+func (d *sharedDevice) judgeRegions(ctx context.Context, session backend.Session, opts batch.Options, regions int) error {
+	first := opts.OfFrame()
 	first.Following = regions - 1
-	if err := d.slots.acquire(
+	if err := d.slots.Acquire(
 		ctx,
 		opts,
 		func() (time.Time, bool) { return d.batcher.LatestAdmission(session, first) },
 	); err != nil {
 		return err
 	}
-	defer d.slots.release(opts)
+	defer d.slots.Release(opts)
 	admitted := time.Now()
 	locate := opts
 	locate.Continues = true
 	locate.Deadline, _ = d.batcher.LatestAdmission(session, first)
-	if err := d.batcher.Do(ctx, stagingSession{}, locate, noTask{}); err != nil {
+	if err := d.batcher.Do(ctx, batch.NoModel, locate, noTask{}); err != nil {
 		return err
 	}
 	time.Sleep(time.Microsecond) // A real worker is ready for its next batch before this goroutine runs again.
-	tasks := make([]queuedTask, regions)
+	tasks := make([]batch.Queued, regions)
 	for i := range tasks {
-		tasks[i] = queuedTask{task: noTask{}, opts: first}
-		tasks[i].opts.Following -= i
+		tasks[i] = batch.Queued{Task: noTask{}, Options: first}
+		tasks[i].Options.Following -= i
 	}
-	d.batcher.doAll(ctx, session, tasks)
+	d.batcher.DoAll(ctx, session, tasks)
 	for _, q := range tasks {
-		if q.err != nil {
-			return q.err
+		if q.Err != nil {
+			return q.Err
 		}
 	}
-	d.slots.observe(opts, time.Since(admitted))
+	d.slots.Observe(opts, time.Since(admitted))
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -31,7 +32,7 @@ type twoRuntimes struct {
 }
 
 func (o *twoRuntimes) Open(ctx context.Context, m *models.Model, options backend.OpenOptions) (backend.Session, error) {
-	inOpenVINO := options.Variant != models.DefaultVariant || options.Device == openVINOCPU
+	inOpenVINO := options.Variant != models.DefaultVariant || options.Device == "openvino:CPU"
 	if inOpenVINO && o.refuses {
 		return nil, fmt.Errorf("%w: OpenVINO ignores antialias", inspection.ErrUnavailable)
 	}
@@ -93,13 +94,13 @@ func withOptimisedModel(
 	t *testing.T,
 	o *twoRuntimes,
 	repo *models.Repository,
-	devices DeviceConfig,
+	devices device.Selection,
 	plans string,
 	use func(e *Engine, judge func() (inspection.Judgement, error)),
 ) {
 	t.Helper()
 	o.ran = map[string]int{}
-	config := Config{Threads: 1, Devices: devices, Planning: PlanningConfig{Budget: time.Minute, Dir: plans}}
+	config := Config{Threads: 1, Devices: devices, Planning: device.Planning{Budget: time.Minute, Dir: plans}}
 	e, err := New(config, o, repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	mustSucceed(t, err)
 	defer func() {
@@ -117,8 +118,8 @@ func withOptimisedModel(
 	})
 }
 
-func processor(openVINO, bfloat16 bool) DeviceConfig {
-	return DeviceConfig{CPU: inspection.Device{ID: backend.CPU, Provider: backend.CPU, OpenVINO: openVINO, BFloat16: bfloat16}}
+func processor(openVINO, bfloat16 bool) device.Selection {
+	return device.Selection{CPU: inspection.Device{ID: backend.CPU, Provider: backend.CPU, OpenVINO: openVINO, BFloat16: bfloat16}}
 }
 
 func wantVariant(t *testing.T, judge func() (inspection.Judgement, error), variant string) {
@@ -133,7 +134,7 @@ func TestANodeRunsTheFastestVariantThatItCanRun(t *testing.T) {
 	plans := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
-			devices DeviceConfig
+			devices device.Selection
 			want    string
 		}{
 			{processor(false, false), models.DefaultVariant},
@@ -210,7 +211,7 @@ func TestONNXRuntimeTakesOverWhenOpenVINOFails(t *testing.T) {
 func TestListingOpenVINOsCPUAddsNoDevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		devices := processor(true, false)
-		devices.List = []inspection.Device{{ID: openVINOCPU, Provider: "openvino"}, devices.CPU}
+		devices.List = []inspection.Device{{ID: "openvino:CPU", Provider: "openvino"}, devices.CPU}
 		for refuses, want := range map[bool]string{false: "default@openvino", true: models.DefaultVariant} {
 			withOptimisedModel(t, &twoRuntimes{refuses: refuses}, goldenModels(t), devices, "",
 				func(e *Engine, judge func() (inspection.Judgement, error)) {

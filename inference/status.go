@@ -83,29 +83,19 @@ func (e *Engine) Models() []Status {
 
 // describe fills s with the model's current devices, batch sizes and warnings.
 func (l *loadedModel) describe(s *Status) {
-	active := l.activeReplicas()
-	running := active[0]
-	s.Device = running.device.ID
-	for _, r := range active {
-		s.Devices = append(s.Devices, r.device.ID)
-	}
-	for _, m := range l.fallbacks() {
-		s.Fallbacks = append(s.Fallbacks, m.device.ID+": "+m.reason)
-	}
-	if warning := l.cpu.takeOverWarning(); warning != "" {
-		s.Fallbacks = append(s.Fallbacks, warning)
-	}
-	s.Fallbacks = append(s.Fallbacks, running.session.Fallbacks()...)
-	s.BatchSizes = running.session.BatchSizes()
-	for _, r := range running.rejected {
+	d := l.Describe()
+	s.Device = d.Devices[0]
+	s.Devices = d.Devices
+	s.Fallbacks = d.Fallbacks
+	s.BatchSizes = d.BatchSizes
+	s.CPUOperators = d.CPUOperators
+	s.Drift = d.Drift
+	for _, r := range d.Rejected {
 		s.RejectedVariants = append(s.RejectedVariants, fmt.Sprintf(
 			"graph %s is not used, because %s; %s runs instead: %s",
-			r.Variant, r.Reason, running.graph, r.Remedy(),
+			r.Variant, r.Reason, d.Graph, r.Remedy(),
 		))
 	}
 	s.Aliasing = l.aliasing.warning()
 	s.Lighting = l.lightingMonitor.warnings(time.Now())
-	if m := running.monitored(); m != nil {
-		s.Drift = m.monitor.Report().Warning()
-	}
 }

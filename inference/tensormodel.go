@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -30,56 +30,30 @@ type TensorModel struct {
 	slots chan struct{}
 }
 
-// smallestBatch restricts a session to its smallest batch size. Batching gains nothing on a CPU, and a large batch
-// would delay production frames.
-type smallestBatch struct{ backend.Session }
-
-func (s smallestBatch) BatchSizes() []int { return s.Session.BatchSizes()[:1] }
-
 // Serve loads a model for use with Infer, warms it up and runs its self-test. The caller must close the model before
 // closing the engine. Serve returns the same errors as Prepare.
 func (e *Engine) Serve(ctx context.Context, m *models.Model) (*TensorModel, error) {
-	l, err := newLoadedModel(m)
+	s := &TensorModel{engine: e}
+	l, err := e.open(m, func(m *device.Model) (err error) {
+		s.batched, err = m.OpenForTensors(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	l.forTensors = true
-	l.variants = []string{models.DefaultVariant}
-	l.unproven = nil
-	if l.cpu, err = e.openVerified(ctx, l, e.cpu, models.DefaultVariant, false, false); err != nil {
-		return nil, err
+	s.model = l
+	e.mu.Lock()
+	e.resident[l] = true
+	e.mu.Unlock()
+	if err := l.Place(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
-	s := &TensorModel{
-		engine:  e,
-		model:   l,
-		batched: slices.Max(l.cpu.session.BatchSizes()) > 1,
-	}
-	l.cpu.session = smallestBatch{l.cpu.session}
-	if err := e.placeForTensors(ctx, l); err != nil {
-		return nil, err
-	}
-	s.slots = make(chan struct{}, 2*e.threads*slices.Max(l.activeReplicas()[0].session.BatchSizes()))
+	s.slots = make(chan struct{}, 2*e.threads*slices.Max(l.Describe().BatchSizes))
 	if err := s.describe(ctx, m); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
-}
-
-// placeForTensors opens a model on the available accelerators, for clients that send raw tensors. It closes the model
-// on failure.
-func (e *Engine) placeForTensors(ctx context.Context, l *loadedModel) error {
-	if len(e.devices) > 1 {
-		e.loadMu.Lock()
-		defer e.loadMu.Unlock()
-		e.measureCPU(ctx, l)
-		if err := e.placeFirst(ctx, l); err != nil {
-			return err
-		}
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.resident[l] = true
-	return nil
 }
 
 // describe fills in the model's Signature. It finds the output shapes by running a sample of zeros, because the shapes
@@ -233,8 +207,8 @@ func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 		return ctx.Err()
 	}
 	task.batched = s.batched
-	opts := TaskOptions{Priority: inspection.PriorityBulk}
-	return s.model.newDispatcher(opts, schedule.Reservation[backend.Session]{}).do(ctx, opts, task)
+	opts := batch.Options{Priority: inspection.PriorityBulk}
+	return s.model.dispatch(opts, batch.Reservation{}).Do(ctx, opts, task)
 }
 
 // tensorTask is the Task that runs one sample of an Infer request.

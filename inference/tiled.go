@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/schedule"
@@ -22,7 +22,7 @@ import (
 type tiledFrame struct {
 	*frameTask
 	grid     tiling.Grid
-	opts     TaskOptions
+	opts     batch.Options
 	shift    imaging.Shift
 	stitcher *tiling.Stitcher
 	logs     [][]inspection.Candidate // logs contains the detections of each tile.
@@ -52,7 +52,7 @@ func (e *Engine) tileGrid(in *instance, ref *reference, im inspection.Image) (ti
 	if err != nil || tiling.Fits(t, h.Width, h.Height) {
 		return tiling.Grid{}, err
 	}
-	letterboxed := !slices.ContainsFunc(in.model.specs,
+	letterboxed := !slices.ContainsFunc(in.model.Specs,
 		func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox })
 	if (h.Width < t.Width || h.Height < t.Height) && !letterboxed {
 		return tiling.Grid{}, fmt.Errorf(
@@ -65,25 +65,25 @@ func (e *Engine) tileGrid(in *instance, ref *reference, im inspection.Image) (ti
 
 // inspectTiled inspects a frame tile by tile, and merges the results into s. It takes care of calling s.Release. If one
 // tile fails, the tiles that have not started are cancelled.
-func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTask, g tiling.Grid) (err error) {
+func (e *Engine) inspectTiled(ctx context.Context, opts batch.Options, s *frameTask, g tiling.Grid) (err error) {
 	tiles := followingTiles(opts, s.in, g)
 	opts.Following = tiles.Remaining
 	tiles.Remaining++
 	var cancelReservation func()
-	opts.Reservation, cancelReservation = s.dispatcher.reserve(tiles)
+	opts.Reservation, cancelReservation = s.dispatcher.Reserve(tiles)
 	defer cancelReservation()
-	err = e.tileSlots.acquire(ctx, opts, func() (time.Time, bool) {
-		return s.dispatcher.latestAdmission(opts)
+	err = e.tileSlots.Acquire(ctx, opts, func() (time.Time, bool) {
+		return s.dispatcher.LatestAdmission(opts)
 	})
 	if err != nil {
-		e.metrics.countRejection(opts.Priority, err)
+		e.metrics.batches.CountRejection(opts.Priority, err)
 		s.Release()
 		return err
 	}
 	admitted := time.Now()
 	defer func() {
 		if err == nil {
-			e.tileSlots.observe(opts, time.Since(admitted))
+			e.tileSlots.Observe(opts, time.Since(admitted))
 		}
 	}()
 	// With a zero Standing, the tiles are scheduled by deadline alone. This keeps newer frames from overtaking a
@@ -102,20 +102,20 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 
 // followingTiles returns a reservation of scheduler time for all of a frame's tiles except the first. The frame is
 // already decoded by then, so these tiles are treated as raw images.
-func followingTiles(opts TaskOptions, in *instance, g tiling.Grid) schedule.Reservation[backend.Session] {
+func followingTiles(opts batch.Options, in *instance, g tiling.Grid) batch.Reservation {
 	if len(g.Tiles) < 2 {
-		return schedule.Reservation[backend.Session]{}
+		return batch.Reservation{}
 	}
 	r := g.Tiles[len(g.Tiles)-1]
 	opts.Source.Format = inspection.FormatRaw
 	opts.Source.Tile = true
-	opts.Bytes = r.Dx() * r.Dy() * in.model.specs[0].Colour.Components()
-	return opts.reservation(len(g.Tiles) - 1)
+	opts.Bytes = r.Dx() * r.Dy() * in.model.Specs[0].Colour.Components()
+	return opts.ReservationOf(len(g.Tiles) - 1)
 }
 
 // newTiledFrame returns a frame with a reference count of 1. The caller must have acquired a slot from
 // Engine.tileSlots.
-func newTiledFrame(s *frameTask, opts TaskOptions, g tiling.Grid) *tiledFrame {
+func newTiledFrame(s *frameTask, opts batch.Options, g tiling.Grid) *tiledFrame {
 	n := len(g.Tiles)
 	s.sharedImage = imaging.NewImage()
 	f := &tiledFrame{
@@ -133,15 +133,6 @@ func newTiledFrame(s *frameTask, opts TaskOptions, g tiling.Grid) *tiledFrame {
 	return f
 }
 
-// tilesInFlight returns how many tiles of a frame are queued at a time: enough to keep the device busy.
-func (f *tiledFrame) tilesInFlight() int {
-	r := f.dispatcher.replica
-	if r.device.isCPU() {
-		return 2 * f.engine.threads
-	}
-	return 2*slices.Max(r.session.BatchSizes()) + f.engine.threads
-}
-
 // runRemainingTiles runs all tiles but the first.
 func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -152,7 +143,7 @@ func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 		once   sync.Once
 		failed error
 	)
-	for range f.tilesInFlight() {
+	for range f.dispatcher.SamplesInFlight() {
 		wg.Go(func() {
 			for ctx.Err() == nil {
 				at := int(last.Add(1))
@@ -185,7 +176,7 @@ func (f *tiledFrame) runTile(ctx context.Context, at int) error {
 		opts.Bytes = tiles.Bytes
 	}
 	f.refs.Add(1)
-	if err := f.dispatcher.do(ctx, opts, &tileTask{frame: f, index: at, enqueued: time.Now()}); err != nil {
+	if err := f.dispatcher.Do(ctx, opts, &tileTask{frame: f, index: at, enqueued: time.Now()}); err != nil {
 		return fmt.Errorf("tile %d of %d at %v: %w", at+1, len(f.grid.Tiles), f.grid.Tiles[at], err)
 	}
 	return nil
@@ -219,7 +210,7 @@ func (f *tiledFrame) release() {
 		return
 	}
 	f.sharedImage.Close()
-	f.engine.tileSlots.release(f.opts)
+	f.engine.tileSlots.Release(f.opts)
 	f.Release()
 }
 
@@ -232,7 +223,7 @@ type tileTask struct {
 	place    inspection.Placement // place records how the tile was fitted into the model's first input.
 }
 
-var _ Task = (*tileTask)(nil)
+var _ batch.Task = (*tileTask)(nil)
 
 // Fill implements Task. The first tile decodes, measures and aligns the frame.
 func (t *tileTask) Fill(worker int, slots [][]byte) error {
@@ -256,7 +247,7 @@ func (t *tileTask) Fill(worker int, slots [][]byte) error {
 			return err
 		}
 	}
-	for i, spec := range f.in.model.specs {
+	for i, spec := range f.dispatcher.Specs() {
 		var template *imaging.Template
 		if f.templates != nil {
 			template = f.templates[i]
@@ -281,7 +272,7 @@ func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) erro
 	spent := &f.tileTimings[t.index]
 	spent.ComputeInfer = end.Sub(start)
 	from := time.Now()
-	answer, err := f.in.model.decoder.Decode(outs, at, t.place)
+	answer, err := f.in.model.Decoder.Decode(outs, at, t.place)
 	if err != nil {
 		return fmt.Errorf("read the model's answer: %w", err)
 	}

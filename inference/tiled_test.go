@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
@@ -210,9 +211,9 @@ func (e *Engine) checkIdle(t *testing.T) {
 			t.Errorf("%d frames are still counted as in flight", in.jobs)
 		}
 	}
-	for _, pool := range e.tileSlots.snapshot() {
-		if pool.used != 0 {
-			t.Errorf("%d decoded images are still held", pool.used)
+	for priority := range inspection.PriorityBackground + 1 {
+		if held := e.tileSlots.Held(priority); held != 0 {
+			t.Errorf("%d decoded images are still held", held)
 		}
 	}
 }
@@ -288,7 +289,7 @@ func TestFragmentsAreSummedAcrossTiles(t *testing.T) {
 		e, job := tiledEngine(t, &spotRuntime{}, 2)
 		j := job(grey(56, 32, image.Rect(20, 10, 40, 12), spot, nil)) // The spot extends across both tiles.
 		in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
-		in.model.decoder = fragmentDecoder{in.model.decoder, least}
+		in.model.Decoder = fragmentDecoder{in.model.Decoder, least}
 		got, err := e.Inspect(context.Background(), j)
 		if err != nil || len(got.Defects) != want {
 			t.Errorf("two parts of 100 cells, at least %d: got %+v, %v; want %d", least, got.Defects, err, want)
@@ -311,12 +312,12 @@ func TestTileHeatmapsAreStitched(t *testing.T) {
 	defer func() { mustSucceed(t, e.Close()) }()
 	j := job(grey(100, 80, image.Rectangle{}, 0, nil))
 	in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
-	in.model.decoder = heatmapDecoder{in.model.decoder}
+	in.model.Decoder = heatmapDecoder{in.model.Decoder}
 	in.jobs++
-	smp := newFrameTask(e, in, &dispatcher{model: in.model, replica: in.model.cpu}, &j.Frame, noReference)
+	smp := newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
-	mustSucceed(t, e.inspectTiled(context.Background(), TaskOptions{}, smp, g))
+	mustSucceed(t, e.inspectTiled(context.Background(), batch.Options{}, smp, g))
 	want := &decode.Map{Width: 50, Height: 40, Values: repeatFloat(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
 	if !reflect.DeepEqual(smp.answer.Heatmap, want) {
 		t.Errorf("got a map of %d x %d over %v, want 50 x 40 of ones over the frame",
@@ -332,9 +333,9 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	mustSucceed(t, err)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
-	mustSucceed(t, e.tileSlots.acquire(t.Context(), TaskOptions{Priority: j.Priority}, nil))
-	f := newTiledFrame(newFrameTask(e, in, &dispatcher{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
-		TaskOptions{}, g)
+	mustSucceed(t, e.tileSlots.Acquire(t.Context(), batch.Options{Priority: j.Priority}, nil))
+	f := newTiledFrame(newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference),
+		batch.Options{}, g)
 	return f
 }
 
@@ -415,9 +416,7 @@ func TestTilesInFlightAreBounded(t *testing.T) {
 		most := 0
 		s.onRun = func() {
 			time.Sleep(ms) // let the goroutines whose tiles have finished queue their next tiles
-			e.batcher.mu.Lock()
-			waiting := e.batcher.queue.Len()
-			e.batcher.mu.Unlock()
+			waiting := e.devices.CPU().Depth()
 			s.mu.Lock()
 			most = max(most, waiting+s.now)
 			s.mu.Unlock()
@@ -439,7 +438,7 @@ func TestInfeasibleTiledFrameIsNotDecoded(t *testing.T) {
 		learn := func() {
 			mustSucceed(
 				t,
-				e.batcher.SetCurve(s, schedule.Curve{
+				e.devices.CPU().SetCurve(s, schedule.Curve{
 					{Size: 1, Expected: 10 * ms, P99: 10 * ms},
 					{Size: 2, Expected: 20 * ms, P99: 20 * ms},
 				}),
@@ -560,7 +559,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		s.onRun = func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			most = max(most, e.tileSlots.snapshot()[inspection.PriorityLine].used)
+			most = max(most, e.tileSlots.Held(inspection.PriorityLine))
 		}
 		var all sync.WaitGroup
 		errs := make([]error, 25)
@@ -590,37 +589,6 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 	})
 }
 
-func TestClassSemaphoreHonoursDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newPrioritySemaphore(1, 10, "to be cut into tiles")
-		never := func() (time.Time, bool) { return time.Time{}, false }
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, never))
-		start := time.Now()
-		last := start.Add(20 * ms)
-		err := g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, func() (time.Time, bool) {
-			if time.Since(start) >= 20*ms {
-				last = start.Add(30 * ms) // simulate a new estimate that allows more time
-			}
-			return last, true
-		})
-		if !errors.Is(err, inspection.ErrDeadline) || time.Since(start) != 30*ms {
-			t.Errorf("got %v after %v, want ErrDeadline after 30 ms", err, time.Since(start))
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*ms)
-		defer cancel()
-		if err := g.acquire(ctx, TaskOptions{}, never); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a caller that left: got %v", err)
-		}
-		// Bulk work has its own slots, so it need not wait for production frames.
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityBulk}, never))
-		g.release(TaskOptions{})
-		mustSucceed(t, g.acquire(t.Context(), TaskOptions{Priority: inspection.PriorityLine}, never))
-		if n := len(g.snapshot()[inspection.PriorityLine].waiting); n != 0 {
-			t.Errorf("%d are counted as waiting", n)
-		}
-	})
-}
-
 func TestTileProblem(t *testing.T) {
 	in := func(w, h int, r models.Resize) models.Input { return models.Input{Width: w, Height: h, Resize: r} }
 	for _, c := range []struct {
@@ -646,18 +614,18 @@ func TestTileProblem(t *testing.T) {
 // The two meet under overload, when frames are late and a replay holds the semaphore longest.
 func TestReplayHoldsUpNoFrameWithADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newPrioritySemaphore(1, 1, "to be cut into tiles")
+		g := batch.NewSemaphore(1, 1, "to be cut into tiles")
 		noDeadline := func() (time.Time, bool) { return time.Time{}, false }
-		replayed := TaskOptions{Priority: inspection.PriorityBulk}
-		mustSucceed(t, g.acquire(t.Context(), replayed, noDeadline))
-		go func() { _ = g.acquire(t.Context(), replayed, noDeadline) }()
+		replayed := batch.Options{Priority: inspection.PriorityBulk}
+		mustSucceed(t, g.Acquire(t.Context(), replayed, noDeadline))
+		go func() { _ = g.Acquire(t.Context(), replayed, noDeadline) }()
 		synctest.Wait()
 
-		late := TaskOptions{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(time.Second)}
+		late := batch.Options{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(time.Second)}
 		latest := func() (time.Time, bool) { return late.Deadline, true }
-		mustSucceed(t, g.acquire(t.Context(), late, latest))
-		time.AfterFunc(time.Millisecond, func() { g.release(late) })
+		mustSucceed(t, g.Acquire(t.Context(), late, latest))
+		time.AfterFunc(time.Millisecond, func() { g.Release(late) })
 		// The slot is now taken, so this second task with a deadline waits for the release above.
-		mustSucceed(t, g.acquire(t.Context(), late, latest))
+		mustSucceed(t, g.Acquire(t.Context(), late, latest))
 	})
 }

@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
-	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -26,7 +27,7 @@ type toolFrame struct {
 	engine    *Engine
 	in        *instance
 	reference *reference
-	opts      TaskOptions
+	opts      batch.Options
 	// image is the frame's image as received. The toolFrame keeps a reference to its buffer.
 	image     inspection.Image
 	optics    inspection.Optics
@@ -56,8 +57,8 @@ type toolFrame struct {
 type toolGroup struct {
 	model      *loadedModel
 	regions    []*regionTask
-	opts       TaskOptions // scheduling options for the first region
-	dispatcher *dispatcher
+	opts       batch.Options // scheduling options for the first region
+	dispatcher *device.Dispatcher
 }
 
 // planTools creates a task for each region of the view that has a fixed place, and an empty objectSet for each other.
@@ -73,7 +74,7 @@ func planTools(in *instance, view string) (regions []*regionTask, sets []*object
 }
 
 // groupTasks groups a frame's tasks by model or tool.
-func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
+func groupTasks(tasks []*regionTask, frame batch.Options) (groups []*toolGroup) {
 	for _, t := range tasks {
 		g := &t.region
 		at := slices.IndexFunc(groups, func(other *toolGroup) bool {
@@ -81,11 +82,11 @@ func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
 		})
 		if at < 0 {
 			at = len(groups)
-			opts := frame.ofFrame()
+			opts := frame.OfFrame()
 			opts.Source = frame.Source
 			opts.Source.Format = inspection.FormatRaw
 			opts.Source.Tool = g.Tool
-			opts.editor = frame.editor
+			opts.Trial = frame.Trial
 			groups = append(groups, &toolGroup{model: t.model, opts: opts})
 		}
 		groups[at].regions = append(groups[at].regions, t)
@@ -101,15 +102,15 @@ func groupTasks(tasks []*regionTask, frame TaskOptions) (groups []*toolGroup) {
 
 // forecastTools estimates how long a recipe with tools would take for one frame. It adds up the time for decoding and
 // for each group of regions. The result is zero until every model in the recipe has been timed.
-func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Forecast {
-	total := e.batcher.Forecast(stagingSession{}, opts, schedule.Reservation[backend.Session]{})
+func (e *Engine) forecastTools(in *instance, opts batch.Options) inspection.Forecast {
+	total := e.devices.CPU().Forecast(batch.NoModel, opts, batch.Reservation{})
 	regions, sets := planTools(in, opts.Source.View)
 	for _, g := range append(groupTasks(regions, opts), groupTasks(in.expectedObjects(sets), opts)...) {
 		var f inspection.Forecast
-		if following := g.opts.reservation(g.opts.Following); g.model == nil {
-			f = e.batcher.Forecast(stagingSession{}, g.opts, following)
+		if following := g.opts.ReservationOf(g.opts.Following); g.model == nil {
+			f = e.devices.CPU().Forecast(batch.NoModel, g.opts, following)
 		} else {
-			_, f = g.model.chooseReplica(g.opts, following)
+			f = g.model.Forecast(g.opts, following)
 		}
 		if !f.Known() {
 			return f
@@ -127,7 +128,7 @@ func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Foreca
 func (e *Engine) inspectTools(
 	ctx context.Context,
 	job *inspection.Job,
-	opts TaskOptions,
+	opts batch.Options,
 	in *instance,
 	ref *reference,
 	reduction reduction,
@@ -146,8 +147,8 @@ func (e *Engine) inspectTools(
 	}
 	endReservations := reserveGroups(f.groups)
 	defer endReservations()
-	if err := e.tileSlots.acquire(ctx, f.opts, f.latestAdmission); err != nil {
-		e.metrics.countRejection(job.Priority, err)
+	if err := e.tileSlots.Acquire(ctx, f.opts, f.latestAdmission); err != nil {
+		e.metrics.batches.CountRejection(job.Priority, err)
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
@@ -159,7 +160,7 @@ func (e *Engine) inspectTools(
 
 	f.refs.Add(1)
 	locating := &locateTask{frame: f, enqueued: enqueued}
-	if err := opts.stagingBatcher(e.batcher).Do(ctx, stagingSession{}, f.locateOptions(), locating); err != nil {
+	if err := e.devices.CPUFor(opts).Do(ctx, batch.NoModel, f.locateOptions(), locating); err != nil {
 		return inspection.Judgement{}, err
 	}
 	if f.notLocated == nil {
@@ -177,7 +178,7 @@ func (e *Engine) inspectTools(
 	}
 	j, err := f.judge(job)
 	if !wasRefused(&j, err) {
-		e.tileSlots.observe(opts, time.Since(admitted))
+		e.tileSlots.Observe(opts, time.Since(admitted))
 	}
 	return j, err
 }
@@ -188,8 +189,8 @@ func reserveGroups(groups []*toolGroup) (release func()) {
 	var releases []func()
 	for _, g := range groups {
 		if g.model != nil {
-			g.dispatcher = g.model.newDispatcher(g.opts, g.opts.reservation(g.opts.Following))
-			g.opts.Reservation, release = g.dispatcher.reserve(g.opts.reservation(len(g.regions)))
+			g.dispatcher = g.model.dispatch(g.opts, g.opts.ReservationOf(g.opts.Following))
+			g.opts.Reservation, release = g.dispatcher.Reserve(g.opts.ReservationOf(len(g.regions)))
 			releases = append(releases, release)
 		}
 	}
@@ -202,14 +203,14 @@ func reserveGroups(groups []*toolGroup) (release func()) {
 
 // locateOptions returns the scheduling options for decoding the frame and finding the part. This step gets an earlier
 // deadline than the frame, to leave enough time for the slowest model.
-func (f *toolFrame) locateOptions() TaskOptions {
+func (f *toolFrame) locateOptions() batch.Options {
 	opts := f.opts
 	opts.Continues = true
 	for _, g := range f.groups {
 		if g.dispatcher == nil {
 			continue
 		}
-		if last, ok := g.dispatcher.latestAdmission(g.opts); ok && last.Before(opts.Deadline) {
+		if last, ok := g.dispatcher.LatestAdmission(g.opts); ok && last.Before(opts.Deadline) {
 			opts.Deadline = last
 		}
 	}
@@ -217,7 +218,7 @@ func (f *toolFrame) locateOptions() TaskOptions {
 }
 
 func (f *toolFrame) latestAdmission() (time.Time, bool) {
-	return f.engine.batcher.LatestAdmission(stagingSession{}, f.locateOptions())
+	return f.engine.devices.CPU().LatestAdmission(batch.NoModel, f.locateOptions())
 }
 
 // runGroups runs the tools on all regions that may be visible in the frame, and sets err on each region that did not
@@ -250,27 +251,28 @@ func (f *toolFrame) mayShow(area image.Rectangle) bool {
 func (f *toolFrame) runGroup(ctx context.Context, g *toolGroup, regions []*regionTask) error {
 	atOnce := 2 * f.engine.threads
 	if g.dispatcher != nil {
-		atOnce = f.engine.threads * max(slices.Max(g.dispatcher.replica.session.BatchSizes()), 2)
+		atOnce = f.engine.threads * max(g.dispatcher.LargestBatch(), 2)
 	}
 	following := len(regions)
 	for chunk := range slices.Chunk(regions, max(atOnce, minRegionsAtOnce)) {
-		tasks := make([]queuedTask, len(chunk))
+		tasks := make([]batch.Queued, len(chunk))
 		for i, t := range chunk {
 			following--
 			t.frame = f
-			tasks[i] = queuedTask{task: t, opts: g.opts}
-			tasks[i].opts.Following = following
-			tasks[i].opts.Bytes = t.bytes()
+			t.dispatcher = g.dispatcher
+			tasks[i] = batch.Queued{Task: t, Options: g.opts}
+			tasks[i].Options.Following = following
+			tasks[i].Options.Bytes = t.bytes()
 		}
 		f.refs.Add(int64(len(tasks)))
 		if g.dispatcher == nil {
-			g.opts.stagingBatcher(f.engine.batcher).doAll(ctx, stagingSession{}, tasks)
+			f.engine.devices.CPUFor(g.opts).DoAll(ctx, batch.NoModel, tasks)
 		} else {
-			g.dispatcher.doAll(ctx, tasks)
+			g.dispatcher.DoAll(ctx, tasks)
 		}
 		var failed error
 		for i, t := range chunk {
-			if t.err = tasks[i].err; !errors.Is(t.err, inspection.ErrNotLocated) {
+			if t.err = tasks[i].Err; !errors.Is(t.err, inspection.ErrNotLocated) {
 				failed = cmp.Or(failed, t.err)
 			}
 		}
@@ -423,7 +425,7 @@ func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 func (f *toolFrame) device() (id string) {
 	for _, g := range f.groups {
 		if g.dispatcher != nil && f.notLocated == nil && (id == "" || id == backend.CPU) {
-			id = g.dispatcher.device()
+			id = g.dispatcher.Device()
 		}
 	}
 	return id
@@ -437,8 +439,8 @@ func (f *toolFrame) variants() string {
 	names := make([]string, len(f.in.models))
 	for i, l := range f.in.models {
 		for _, g := range f.groups {
-			if t := g.dispatcher; t != nil && t.model == l && (names[i] == "" || t.failedOver.Load()) {
-				names[i] = t.variant()
+			if t := g.dispatcher; t != nil && g.model == l && (names[i] == "" || t.FailedOver()) {
+				names[i] = t.Variant()
 			}
 		}
 	}
@@ -452,7 +454,7 @@ func (f *toolFrame) release() {
 		return
 	}
 	f.engine.frameImages.put(f.pixels)
-	f.engine.tileSlots.release(f.opts)
+	f.engine.tileSlots.Release(f.opts)
 	f.image.Data.Release()
 	f.engine.releaseInstance(f.in)
 }

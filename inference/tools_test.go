@@ -48,6 +48,11 @@ func (r runtimeByModel) Open(_ context.Context, m *models.Model, _ backend.OpenO
 // toolsEngine returns a single-threaded engine with two fake models, named "spots" and "dots".
 func toolsEngine(t *testing.T, spots, dots *spotRuntime) *Engine {
 	t.Helper()
+	return toolsEngineWith(t, spots, dots, prometheus.NewRegistry())
+}
+
+func toolsEngineWith(t *testing.T, spots, dots *spotRuntime, reg prometheus.Registerer) *Engine {
+	t.Helper()
 	files := fstest.MapFS{}
 	for _, name := range []string{"spots", "dots"} {
 		files[name+"/1/model.yaml"] = &fstest.MapFile{Data: []byte(spotsManifest)}
@@ -56,7 +61,7 @@ func toolsEngine(t *testing.T, spots, dots *spotRuntime) *Engine {
 	repo, err := models.Open(models.Root{Name: "test", FS: files})
 	mustSucceed(t, err)
 	rt := runtimeByModel{"spots": spots, "dots": dots}
-	e, err := New(Config{Threads: 1}, rt, repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	e, err := New(Config{Threads: 1}, rt, repo, "n", slog.New(slog.DiscardHandler), reg)
 	mustSucceed(t, err)
 	t.Cleanup(func() { mustSucceed(t, e.Close()) })
 	return e
@@ -91,7 +96,7 @@ func TestCropsOfOneModelShareABatch(t *testing.T) {
 		e := toolsEngine(t, spots, &spotRuntime{takes: 30 * ms})
 		job, err := prepareTools(t, e, fourRegions)
 		mustSucceed(t, err)
-		mustSucceed(t, e.batcher.SetCurve(spots, schedule.Curve{
+		mustSucceed(t, e.devices.CPU().SetCurve(spots, schedule.Curve{
 			{Size: 1, Expected: 10 * ms, P99: 10 * ms},
 			{Size: 2, Expected: 10 * ms, P99: 10 * ms},
 		}))

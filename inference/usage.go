@@ -1,7 +1,6 @@
 package inference
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,19 +31,15 @@ func (e *Engine) Usage() Usage {
 		Frames:           t.frames.Load(),
 		ProductionFrames: t.productionFrames.Load(),
 		Wait:             time.Duration(t.wait.Load()),
-		Batches:          t.batches.Load(),
-		Samples:          t.samples.Load(),
-		Busy:             make(map[string]time.Duration, len(e.devices)),
-		BusyFor:          make(map[string]map[string]time.Duration, len(e.devices)),
+		Busy:             map[string]time.Duration{},
+		BusyFor:          map[string]map[string]time.Duration{},
 	}
-	for _, d := range e.devices {
-		if d.batcher == nil {
-			continue
-		}
-		u.Busy[d.ID] = d.batcher.busy.elapsed()
-		u.BusyFor[d.ID] = map[string]time.Duration{}
-		for _, use := range d.batcher.uses() {
-			u.BusyFor[d.ID][use.Line] = use.Total
+	u.Batches, u.Samples = e.metrics.batches.Totals()
+	for id, b := range e.devices.Batchers() {
+		u.Busy[id] = b.Busy()
+		u.BusyFor[id] = map[string]time.Duration{}
+		for _, use := range b.Uses() {
+			u.BusyFor[id][use.Line] = use.Total
 		}
 	}
 	return u
@@ -52,7 +47,7 @@ func (e *Engine) Usage() Usage {
 
 // usageTotals has the counters behind Usage. Unlike the Prometheus series of a model, they outlive the model.
 type usageTotals struct {
-	frames, productionFrames, batches, samples atomic.Uint64
+	frames, productionFrames atomic.Uint64
 
 	wait atomic.Int64 // nanoseconds
 }
@@ -67,37 +62,4 @@ func (t *usageTotals) addFrame(job *inspection.Job, wait time.Duration) {
 
 func isProduction(job *inspection.Job) bool {
 	return job.Trial == nil && !schedule.Yields(job.Priority, job.Deadline)
-}
-
-// busyClock integrates the busy share of a device's workers over time. It includes batches that are still running, so
-// that a batch of three seconds appears as three busy seconds in a row, and not as a peak at its end.
-type busyClock struct {
-	workers int
-
-	mu      sync.Mutex
-	active  int // active is the number of busy workers. Any number above `workers` means that all are busy.
-	updated time.Time
-	total   time.Duration
-}
-
-// add changes the number of busy workers by n, which may be negative.
-func (c *busyClock) add(n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.advance()
-	c.active += n
-}
-
-func (c *busyClock) elapsed() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.advance()
-	return c.total
-}
-
-// advance brings the total up to date. The caller must hold c.mu.
-func (c *busyClock) advance() {
-	now := time.Now()
-	c.total += now.Sub(c.updated) * time.Duration(min(c.active, c.workers)) / time.Duration(c.workers)
-	c.updated = now
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,35 +15,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestBusyTimeIncludesRunningBatches(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 4, Queue: 1})
-		mustSucceed(t, err)
-		defer b.Close()
-		for allThreads, want := range map[bool]time.Duration{false: 2 * time.Second, true: 8 * time.Second} {
-			before := b.busy.elapsed()
-			var during time.Duration
-			mustSucceed(t, b.RunBackground(t.Context(), allThreads, func() error {
-				<-time.After(8 * time.Second)
-				during = b.busy.elapsed() - before
-				return nil
-			}))
-			<-time.After(time.Minute)
-			if after := b.busy.elapsed() - before; during != want || after != want {
-				t.Errorf("on all threads %v: got %v, and %v after a pause; want %v", allThreads, during, after, want)
-			}
-		}
-	})
-}
-
 // histogramSums returns the sum of each series of a histogram, in the form "[cpu dots 0.03]".
-func histogramSums(t *testing.T, vec *prometheus.HistogramVec) (text string) {
+func histogramSums(t *testing.T, reg *prometheus.Registry, name string) (text string) {
 	t.Helper()
-	reg := prometheus.NewRegistry()
-	reg.MustRegister(vec)
 	families, err := reg.Gather()
 	mustSucceed(t, err)
 	for _, family := range families {
+		if family.GetName() != name {
+			continue
+		}
 		for _, m := range family.GetMetric() {
 			var words []string
 			for _, label := range m.GetLabel() {
@@ -58,7 +37,8 @@ func histogramSums(t *testing.T, vec *prometheus.HistogramVec) (text string) {
 
 func TestEachModelHasItsSeriesWhileItIsLoaded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := toolsEngine(t, &spotRuntime{}, &spotRuntime{takes: 30 * ms})
+		reg := prometheus.NewRegistry()
+		e := toolsEngineWith(t, &spotRuntime{}, &spotRuntime{takes: 30 * ms}, reg)
 		job, err := prepareTools(t, e, fourRegions)
 		mustSucceed(t, err)
 		before := e.Usage()
@@ -71,19 +51,19 @@ func TestEachModelHasItsSeriesWhileItIsLoaded(t *testing.T) {
 		if u.Frames != 2 || u.ProductionFrames != 1 || u.Samples != 8 || u.Busy[backend.CPU]-before.Busy[backend.CPU] != 60*ms {
 			t.Errorf("got %+v, want 2 frames, 1 of them in production, 8 samples and 60 ms", u)
 		}
-		want := map[*prometheus.HistogramVec]string{
-			e.metrics.runTime:   "[cpu dots 0.06][cpu spots 0.00]",
-			e.metrics.batchSize: "[cpu dots 2.00][cpu spots 6.00]",
-			e.metrics.scores:    "[r 0.90]", // only the production frame
+		want := map[string]string{
+			"assay_model_run_seconds":   "[cpu dots 0.06][cpu spots 0.00]",
+			"assay_batch_size":          "[cpu dots 2.00][cpu spots 6.00]",
+			"assay_frame_highest_score": "[r 0.90]", // only the production frame
 		}
-		for vec, sums := range want {
-			if got := histogramSums(t, vec); got != sums {
+		for name, sums := range want {
+			if got := histogramSums(t, reg, name); got != sums {
 				t.Errorf("got %s, want %s", got, sums)
 			}
 		}
 		e.Release(job.Recipe, job.Model)
-		for vec := range want {
-			if got := histogramSums(t, vec); got != "" {
+		for name := range want {
+			if got := histogramSums(t, reg, name); got != "" {
 				t.Errorf("%s is left after unloading", got)
 			}
 		}

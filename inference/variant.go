@@ -2,8 +2,8 @@ package inference
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -49,49 +49,20 @@ func (e *Engine) PrepareVariant(
 	return e.prepareSources(ctx, r, sources, inspection.JoinModels(refs...))
 }
 
-// loadVariant is like load, for one graph on the CPU. The model is not resident, so no accelerator will take it.
+// loadVariant is like load, for one graph on the CPU.
 func (e *Engine) loadVariant(ctx context.Context, m *models.Model, variant string) (*loadedModel, error) {
 	e.loadMu.Lock()
 	defer e.loadMu.Unlock()
-	e.mu.Lock()
-	l, closed := e.loaded[m.Ref.Digest], e.closed
-	if l != nil {
-		l.refs++
+	if l, err := e.retainIfLoaded(m); l != nil || err != nil {
+		return l, err
 	}
-	e.mu.Unlock()
-	if l != nil {
-		return l, nil
-	}
-	if closed {
-		return nil, fmt.Errorf("engine: %w", inspection.ErrClosed)
-	}
-	l, err := newLoadedModel(m)
+	l, err := e.open(m, func(m *device.Model) error { return m.OpenVariant(ctx, variant) })
 	if err != nil {
 		return nil, err
 	}
-	if l.cpu, err = e.openVerified(ctx, l, e.cpu, variant, false, false); err != nil {
-		return nil, err
-	}
+	l.cpuOnly = true
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.loaded[m.Ref.Digest] = l
 	return l, nil
-}
-
-// Image returns the entry of a golden set for the image that r was recorded on, and adds that entry's files to `files`.
-// They are named after in.Name.
-func (r GoldenRecord) Image(in GoldenInput, files map[string][]byte) models.GoldenImage {
-	add := func(suffix string, data []byte) string {
-		name := GoldenFile(in.Name+suffix, data)
-		files[name] = data
-		return name
-	}
-	p := models.GoldenImage{Image: add("", in.Image), Expect: r.Expect}
-	if in.Reference != nil {
-		p.Reference = add("-reference", in.Reference)
-	}
-	if r.Heatmap != nil {
-		p.Heatmap = models.GoldenHeatmap{File: add("-heatmap", r.Heatmap), Low: r.Low, High: r.High}
-	}
-	return p
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -23,7 +24,7 @@ import (
 func holdGoldenModel(
 	t *testing.T,
 	o *goldenRuntime,
-	p PlanningConfig,
+	p device.Planning,
 	variants ...string,
 ) (*Engine, *strings.Builder, error) {
 	t.Helper()
@@ -63,7 +64,7 @@ func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 		for _, measure := range []time.Duration{0, time.Minute} {
 			t.Run(fmt.Sprintf("wrong %v, measured for %v", c.wrong, measure), func(t *testing.T) {
 				o := &goldenRuntime{wrong: c.wrong, ran: map[string]int{}}
-				e, log, err := holdGoldenModel(t, o, PlanningConfig{Budget: measure}, "int8")
+				e, log, err := holdGoldenModel(t, o, device.Planning{Budget: measure}, "int8")
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -102,7 +103,7 @@ func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 // checked after profiling.
 func TestVariantFailingInLargestBatchIsSkipped(t *testing.T) {
 	o := &goldenRuntime{wrong: []string{"default 4"}, ran: map[string]int{}}
-	_, _, err := holdGoldenModel(t, o, PlanningConfig{Budget: time.Minute}, "int8")
+	_, _, err := holdGoldenModel(t, o, device.Planning{Budget: time.Minute}, "int8")
 	if err != nil || o.opened[len(o.opened)-1] != "int8" {
 		t.Errorf("got %v after %v, want int8 to run", err, o.opened)
 	}
@@ -111,7 +112,7 @@ func TestVariantFailingInLargestBatchIsSkipped(t *testing.T) {
 func TestModelFailsWhenAllVariantsFail(t *testing.T) {
 	for _, measure := range []time.Duration{0, time.Minute} {
 		o := &goldenRuntime{wrong: []string{"default", "int8", "half"}, ran: map[string]int{}}
-		e, _, err := holdGoldenModel(t, o, PlanningConfig{Budget: measure}, "int8", "half")
+		e, _, err := holdGoldenModel(t, o, device.Planning{Budget: measure}, "int8", "half")
 		if !errors.Is(err, inspection.ErrGolden) {
 			t.Fatalf("got %v, want ErrGolden", err)
 		}
@@ -129,7 +130,7 @@ func TestModelFailsWhenAllVariantsFail(t *testing.T) {
 // The cached profiling result must remember which model variants failed their self-test. If the chosen variant fails
 // later, the cached result must be discarded.
 func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
-	kept := PlanningConfig{Budget: time.Minute, Dir: filepath.Join(t.TempDir(), "plans")}
+	kept := device.Planning{Budget: time.Minute, Dir: filepath.Join(t.TempDir(), "plans")}
 	o := &goldenRuntime{wrong: []string{"int8"}, ran: map[string]int{}}
 	if _, _, err := holdGoldenModel(t, o, kept, "int8", "half"); err != nil {
 		t.Fatal(err)

@@ -95,3 +95,11 @@ func (g Golden) hasImageWithout(class string) bool {
 		return !slices.ContainsFunc(image.Expect, isFound)
 	})
 }
+
+// ShowsDefect reports whether an image of a variant's golden set has a defect, so that a device which reproduces the
+// image cannot be blind.
+func (m Manifest) ShowsDefect(variant string, image GoldenImage) bool {
+	return m.CanProveVariant(variant) && slices.ContainsFunc(image.Expect, func(c GoldenCandidate) bool {
+		return !IsGoodLabel(c.Class) && c.Score >= provingScore
+	})
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -174,7 +175,7 @@ func costOverBareSteps(
 	r *inspection.Recipe,
 	frame inspection.Image,
 ) (ratio float64) {
-	config := inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: 2 * time.Second}}
+	config := inference.Config{Threads: 1, Planning: device.Planning{Budget: 2 * time.Second}}
 	e, err := inference.New(config, rt, repo, "node-a", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	must(b, err)
 	b.Cleanup(func() { must(b, e.Close()) })

@@ -20,6 +20,14 @@ type Choice struct {
 	// if the gain is below minIdleGain. It uses the same model variant as Throughput, so that verdicts do not depend on
 	// load.
 	Idle *Point `json:"idle,omitempty"`
+	// Lanes lists the batch sizes that pay on an accelerator, each with its number of lanes in Callers.
+	Lanes []Setting `json:"lanes,omitempty"`
+}
+
+// RunsLike reports whether a model that was opened for one choice would be opened in the same way for the other.
+func (c Choice) RunsLike(other Choice) bool {
+	return c.Throughput.Variant == other.Throughput.Variant && (c.Idle == nil) == (other.Idle == nil) &&
+		slices.Equal(c.Lanes, other.Lanes)
 }
 
 // Choose selects the best settings from the measurements in s. It returns false if nothing was measured with all cores
@@ -32,7 +40,7 @@ func Choose(s Surface, space SearchSpace) (Choice, bool) {
 	}
 	for _, v := range space.Variants {
 		best, ok := s.bestBatch(v, space.Cores)
-		if ok && (c.Throughput.Runs == 0 || isClearlyFaster(best, c.Throughput)) {
+		if ok && (c.Throughput.Runs == 0 || IsClearlyFaster(best, c.Throughput)) {
 			c.Throughput = best
 		}
 	}
@@ -75,9 +83,9 @@ func (s Surface) bestBatch(variant string, cores int) (best Point, ok bool) {
 // isFaster reports whether a is faster than b by enough to matter.
 func isFaster(a, b Point) bool { return a.Rate() >= (1+minGain)*b.Rate() }
 
-// isClearlyFaster reports whether a is faster than b by more than the noise of the measurement. Other programs can only
+// IsClearlyFaster reports whether a is faster than b by more than the noise of the measurement. Other programs can only
 // slow a run down, so the median of a must beat even the fastest run of b.
-func isClearlyFaster(a, b Point) bool {
+func IsClearlyFaster(a, b Point) bool {
 	b.Median = b.Fastest
 	return a.Rate() >= (1+minVariantGain)*b.Rate()
 }

@@ -31,7 +31,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	space := plan.SearchSpace{Variants: []string{"default", "int8"}, Cores: 2, Batches: []int{1, 2, 4}, CPU: true}
+	space := plan.SearchSpace{Variants: []string{"default", "int8"}, Cores: 2, Batches: []int{1, 2, 4}}
 	p, err := planner.Measure(context.Background(), plan.Key{}, space, simulatedModel{})
 	if err != nil {
 		log.Fatal(err)

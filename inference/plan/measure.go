@@ -25,8 +25,8 @@ const (
 	// maxRounds limits how many times each setting is run. Only very fast models reach this limit.
 	maxRounds         = 50
 	minRoundsDuration = 200 * time.Millisecond
-	// longRoundsDuration limits the time spent profiling one batch size, once minRuns runs have been timed. On a CPU,
-	// where other programs disturb the runs, the limit applies only to the settings whose times are steady.
+	// longRoundsDuration limits the time spent profiling one batch size, once minRuns runs have been timed. Other
+	// programs disturb the runs, so the limit applies only to the settings whose times are steady.
 	longRoundsDuration = 500 * time.Millisecond
 	// maxSteadySpread is the fraction by which the median of steady times may exceed the fastest. It is half of the
 	// gain for which a variant or a further thread is chosen.
@@ -44,16 +44,14 @@ func measure(ctx context.Context, c Config, space SearchSpace, b Runner) (s Surf
 	defer cancel()
 	end := time.AfterFunc(c.Budget, cancel)
 	defer end.Stop()
-	if space.CPU {
-		needed := (1 + minRuns) * len(space.series())
-		b = &overtime{Runner: b, budget: c.Budget, start: time.Now(), end: end, needed: needed}
-	}
+	needed := (1 + minRuns) * len(space.series())
+	b = &overtime{Runner: b, budget: c.Budget, start: time.Now(), end: end, needed: needed}
 	complete = true
 	growing := space.series()
 	last := map[Setting]Point{} // last maps each setting to its measurement at the largest batch size so far.
 	for _, size := range space.Batches {
 		growing = withinRunLimit(growing, last, size, c.LongestRun)
-		times, err := runInterleaved(budgetCtx, growing, size, space.CPU, b)
+		times, err := runInterleaved(budgetCtx, growing, size, b)
 		if ctx.Err() != nil {
 			return nil, false, ctx.Err()
 		}
@@ -131,7 +129,7 @@ func withinRunLimit(series []Setting, last map[Setting]Point, size int, longest 
 }
 
 // runInterleaved runs the settings round-robin at one batch size. It returns the times measured so far even on error.
-func runInterleaved(ctx context.Context, series []Setting, size int, cpu bool, b Runner) ([][]time.Duration, error) {
+func runInterleaved(ctx context.Context, series []Setting, size int, b Runner) ([][]time.Duration, error) {
 	times := make([][]time.Duration, len(series))
 	if len(series) == 0 {
 		return nil, nil
@@ -143,7 +141,7 @@ func runInterleaved(ctx context.Context, series []Setting, size int, cpu bool, b
 		}
 		isLong := round > minRuns && time.Since(start) > longRoundsDuration
 		for i, setting := range series {
-			if isLong && (!cpu || isSteady(setting, times[i])) {
+			if isLong && isSteady(setting, times[i]) {
 				continue
 			}
 			took, err := b.Run(ctx, withBatch(setting, size))

@@ -65,7 +65,7 @@ func twoCores(variants ...string) SearchSpace {
 	if len(variants) == 0 {
 		variants = []string{"default"}
 	}
-	return SearchSpace{Variants: variants, Cores: 2, Batches: []int{1, 2, 4, 8}, CPU: true}
+	return SearchSpace{Variants: variants, Cores: 2, Batches: []int{1, 2, 4, 8}}
 }
 
 func planner(t *testing.T, dir string) *Planner {
@@ -91,7 +91,7 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 		"all threads gain less than a tenth":  {twoCores(), perSample(1000*time.Microsecond, 910*time.Microsecond), at("default", 1, 2, 1), false},
 		"all threads are slower":              {twoCores(), perSample(9*ms/10, ms), at("default", 1, 2, 1), false},
 		"one core": {
-			SearchSpace{Variants: []string{"default"}, Cores: 1, Batches: []int{1}, CPU: true},
+			SearchSpace{Variants: []string{"default"}, Cores: 1, Batches: []int{1}},
 			perSample(5*ms, ms),
 			at("default", 1, 1, 1), false,
 		},
@@ -104,7 +104,7 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 30 * ms, "int8": 9 * ms}[s.Variant]
 		}, at("int8", 1, 2, 1), false},
 		"int8 is faster, and both are too slow for the budget": {
-			SearchSpace{Variants: []string{"default", "int8"}, Cores: 2, Batches: []int{1}, CPU: true},
+			SearchSpace{Variants: []string{"default", "int8"}, Cores: 2, Batches: []int{1}},
 			func(s Setting) time.Duration {
 				return map[string]time.Duration{"default": 600 * ms, "int8": 400 * ms}[s.Variant]
 			},

@@ -114,7 +114,7 @@ func New(c Config, log *slog.Logger) (*Planner, error) {
 	return &Planner{config: c.orDefault(), log: log, incomplete: map[Key]Plan{}}, nil
 }
 
-// Measure profiles a model, chooses its settings, and caches the plan if it is complete. The error wraps
+// Measure profiles a model on the CPU, chooses its settings, and caches the plan if it is complete. The error wraps
 // inspection.ErrOverloaded if too little could be measured within the budget.
 func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Runner) (Plan, error) {
 	if space.Cores < 1 || len(space.Variants) == 0 || len(space.Batches) == 0 {
@@ -122,12 +122,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	}
 	start := time.Now()
 	t := &timingRunner{Runner: b, cpuTime: p.cpuTime}
-	limits := p.config
-	if !space.CPU {
-		limits.Budget *= acceleratorFactor
-		limits.LongestRun *= acceleratorFactor
-	}
-	surface, complete, err := measure(ctx, limits, space, t)
+	surface, complete, err := measure(ctx, p.config, space, t)
 	if err != nil {
 		return Plan{}, fmt.Errorf("measure model: %w", err)
 	}
@@ -135,7 +130,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	if !ok {
 		return Plan{}, fmt.Errorf(
 			"%w: too little of the model could be measured in %v: measure it again when the node has less to do",
-			inspection.ErrOverloaded, limits.Budget,
+			inspection.ErrOverloaded, p.config.Budget,
 		)
 	}
 	out := Plan{
@@ -147,7 +142,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 		Took:     time.Since(start),
 		Complete: complete,
 	}
-	if space.CPU && p.config.CPUTime != nil && float64(t.cpu) < minCPUShare*float64(t.wall) {
+	if p.config.CPUTime != nil && float64(t.cpu) < minCPUShare*float64(t.wall) {
 		out.Contended = true
 		p.log.Warn(
 			"model was measured while other programs were using the CPU; "+
@@ -161,10 +156,6 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	p.keep(out)
 	return out, nil
 }
-
-// acceleratorFactor gives profiling more time on a GPU, by multiplying Config.Budget and Config.LongestRun. A GPU is
-// fastest with large batches, and the scheduler uses those only if profiling had time to measure them.
-const acceleratorFactor = 10
 
 // minCPUShare is the lowest ratio of CPU time to wall time that is expected during profiling. A lower ratio means that
 // other programs competed for the CPU.

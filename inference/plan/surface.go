@@ -12,7 +12,7 @@ import (
 type Setting struct {
 	Variant string `json:"variant"` // Variant is the name of one of the graphs in the model's manifest.
 	Threads int    `json:"threads"` // Threads is the number of native threads that each run uses.
-	Callers int    `json:"callers"` // number of concurrent runs
+	Callers int    `json:"callers"` // number of concurrent runs, or of lanes
 	Batch   int    `json:"batch"`   // Batch is the number of images that each run processes.
 }
 
@@ -77,11 +77,9 @@ type SearchSpace struct {
 	Preferred string
 	// Refused lists the variants that must not run. They are not profiled, but the plan records them.
 	Refused []RejectedVariant
-	// Cores is the maximum number of concurrent runs. It is the number of CPU threads, or 1 for a GPU.
+	// Cores is the maximum number of concurrent runs. It is the number of CPU threads.
 	Cores   int
 	Batches []int // Batches lists the batch sizes that the model supports, in ascending order.
-	// CPU is true if the model runs on the CPU, where one run can be spread over several threads.
-	CPU bool
 }
 
 // series returns the combinations of variant, threads and callers to profile, with Batch left unset. It never uses more
@@ -94,9 +92,7 @@ func (s SearchSpace) series() []Setting {
 			continue
 		}
 		out = append(out, Setting{Variant: v, Threads: 1, Callers: s.Cores})
-		if s.CPU {
-			out = append(out, Setting{Variant: v, Threads: s.Cores, Callers: 1})
-		}
+		out = append(out, Setting{Variant: v, Threads: s.Cores, Callers: 1})
 	}
 	return out
 }

@@ -75,20 +75,11 @@ type batchPolicy struct {
 	executors     int
 	forThroughput bool
 	byShares      bool // byShares is true if not all samples can be in time, so that the lines' debts decide the order.
-	prefill       bool // see Config.Prefill
 }
 
 // policy returns the queue's batchPolicy for low latency.
 func (q *Queue[K, V]) policy() batchPolicy {
-	return batchPolicy{executors: len(q.busyUntil), prefill: q.config.Prefill}
-}
-
-// busyTime returns how long a busy executor needs for work with the given times to run and to fill.
-func (m batchPolicy) busyTime(run, fill time.Duration) time.Duration {
-	if m.prefill {
-		return max(run, fill)
-	}
-	return run + fill
+	return batchPolicy{executors: len(q.busyUntil)}
 }
 
 // sizeIndex predicts the batch size that will be used for n queued samples. It returns an index into e.current.
@@ -124,14 +115,13 @@ func (q *Queue[K, V]) forecast(
 	if f.Wait > 0 && e.lowersMeanLatency(e.efficient[len(e.efficient)-1], largest) {
 		batchMates = max(batchMates, q.meanRunningBatch(e)-1)
 	}
-	run, fill := e.batchTime(batchMates+1), time.Duration(batchMates+1)*s.fill
-	// Prefilling can hide only as much of the filling as fits into the wait.
-	f.Takes = max(m.busyTime(run, fill), run+fill-f.Wait)
+	p := e.pointFor(batchMates + 1)
+	f.Takes = p.alone(p.Expected) + time.Duration(batchMates+1)*s.fill
 	alone := q.idleExecutors() == len(q.busyUntil) && f.Wait == 0 && batchMates == 0
 	if alone && e.parallelism(s.due-t-s.fill, t) != Serial {
-		f.Takes = e.minRunTime() + s.fill
+		f.Takes = p.alone(e.minRunTime()) + s.fill
 	}
-	f.Each = m.busyTime(time.Duration(e.minTimePerSample(m.executors)), s.fill/time.Duration(m.executors))
+	f.Each = time.Duration(e.minTimePerSample(m.executors)) + s.fill/time.Duration(m.executors)
 	return f
 }
 
@@ -149,7 +139,7 @@ func (b *backlog) add(e *runEstimate, n int, fill time.Duration, m batchPolicy) 
 	p := e.current[m.sizeIndex(e, n)]
 	runs := (n + p.Size - 1) / p.Size
 	b.runs += runs
-	b.work += m.busyTime(time.Duration(runs)*p.Expected, time.Duration(n)*fill)
+	b.work += time.Duration(runs)*p.Expected + time.Duration(n)*fill
 }
 
 // backlogAhead returns the work that is queued ahead of s, separately for each priority. It also returns the number of
@@ -205,7 +195,7 @@ func (q *Queue[K, V]) backlogAhead(
 
 // cost returns the time of all executors that one sample needs in full batches, in seconds.
 func (m batchPolicy) cost(e *runEstimate, fill time.Duration) float64 {
-	return m.busyTime(time.Duration(e.minTimePerSample(m.executors)), fill/time.Duration(m.executors)).Seconds()
+	return (time.Duration(e.minTimePerSample(m.executors)) + fill/time.Duration(m.executors)).Seconds()
 }
 
 // precedence predicts how much work of each other line runs before a new sample.
@@ -295,14 +285,14 @@ func (q *Queue[K, V]) timeUntilFree(t time.Duration) []time.Duration {
 	return after
 }
 
-// batchTime returns the expected time of a batch of n samples.
-func (e *runEstimate) batchTime(n int) time.Duration {
+// pointFor returns the expected times of the smallest batch that holds n samples, or else of the largest batch.
+func (e *runEstimate) pointFor(n int) Point {
 	for _, p := range e.current {
 		if p.Size >= n {
-			return p.Expected
+			return p
 		}
 	}
-	return e.current[len(e.current)-1].Expected
+	return e.current[len(e.current)-1]
 }
 
 // weightedBacklog returns the total work that will run before a new sample of the given priority. The sample waits for

@@ -49,7 +49,7 @@ func (q *Queue[K, V]) batchMeanwhile(
 	e := l.estimate
 	waited := t - l.samples[0].arrived
 	if longest := e.longestUsefulBatch(); longest == e.current[0].Expected || waited >= longest ||
-		e.batchTime(len(l.samples)) >= longest {
+		e.pointFor(len(l.samples)).Expected >= longest {
 		return nil, window{}
 	}
 	other := ranks{firstOther, firstOther + 1}
@@ -58,7 +58,7 @@ func (q *Queue[K, V]) batchMeanwhile(
 		return nil, window{}
 	}
 	// The protected batch grows while it waits, so allow twice its present time.
-	growth := e.batchTime(len(l.samples))
+	growth := e.pointFor(len(l.samples)).Expected
 	return q.fillBatch(next.session, other, t, func(members []*Sample[K, V], takes time.Duration) bool {
 		return other.contains(members[0].account) && q.inTime(protected, marginP99, takes+growth, t)
 	})
@@ -93,13 +93,9 @@ func (q *Queue[K, V]) fillBatch(
 		fill := time.Duration(0)
 		earliest := noDeadline
 		for _, s := range candidates {
-			more := s.fill
-			if s.PrefilledSize == p.Size {
-				more = 0
-			}
-			if len(members) < p.Size && t+p.P99+fill+more <= min(earliest, s.due) {
+			if len(members) < p.Size && t+p.underLoad(p.P99)+fill+s.fill <= min(earliest, s.due) {
 				members = append(members, s)
-				fill += more
+				fill += s.fill
 				earliest = min(earliest, s.due)
 			}
 		}

@@ -28,7 +28,7 @@ func (q *Queue[K, V]) noteLocal(s *Sample[K, V], e *runEstimate, now time.Time) 
 	all := len(q.busyUntil)
 	samples := a.waiting - a.guests + a.running + 1 + s.Following
 	perExecutor := (samples + all - 1) / all
-	takes := max(e.batchTime(perExecutor), time.Duration(float64(perExecutor)*e.minTimePerSample(1)))
+	takes := max(e.pointFor(perExecutor).Expected, time.Duration(float64(perExecutor)*e.minTimePerSample(1)))
 	slack := s.due - q.clock(now) - s.fill - time.Duration(float64(takes)*e.p90Ratio)
 	executors := float64(min(samples, all))
 	if slack < 0 {
@@ -66,7 +66,7 @@ func (q *Queue[K, V]) guestLimit(
 ) (guests int, limited bool) {
 	all := len(q.busyUntil)
 	largest := e.current[e.efficient[len(e.efficient)-1]].Size
-	batchTime := func(size int) time.Duration { return e.batchTime(size) + time.Duration(size)*s.fill }
+	batchTime := func(size int) time.Duration { return e.pointFor(size).Expected + time.Duration(size)*s.fill }
 	if executors, _ := q.reserved(batchTime(largest), now); executors == 0 {
 		return 0, false
 	}

@@ -73,19 +73,6 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	return d
 }
 
-// Peek predicts the samples that Next will return when the executor has finished its batch, if no other sample arrives
-// until then. The samples stay in the queue.
-func (q *Queue[K, V]) Peek(executor int, now time.Time) []*Sample[K, V] {
-	end := q.busyUntil[executor]
-	q.busyUntil[executor] = idle
-	defer func() { q.busyUntil[executor] = end }()
-	l, w, _ := q.selectBatch(max(end, q.clock(now)))
-	if l == nil {
-		return nil
-	}
-	return slices.Clone(l.samples[w.from : w.from+w.count])
-}
-
 // selectBatch returns the batch that an idle executor should start at time t, without changing the queue. If there is
 // no such batch, the lane is nil, and retryAfter has the meaning of Decision.Wait.
 func (q *Queue[K, V]) selectBatch(t time.Duration) (_ *lane[K, V], _ window, retryAfter time.Duration) {
@@ -194,8 +181,8 @@ func (q *Queue[K, V]) batchDelay(l *lane[K, V], w window, t time.Duration) time.
 	}
 	first := l.samples[0]
 	wait := q.config.MaxDelay - (t - first.arrived)
-	if first.due != noDeadline {
-		wait = min(wait, first.due-t-first.fill-l.estimate.current[largest].P99-q.config.MaxDelay)
+	if p := l.estimate.current[largest]; first.due != noDeadline {
+		wait = min(wait, first.due-t-first.fill-p.underLoad(p.P99)-q.config.MaxDelay)
 	}
 	return max(wait, 0)
 }

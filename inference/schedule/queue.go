@@ -16,8 +16,6 @@ type Config struct {
 	// accepts a production line that has less than its share of the places; see inspection.HasRoom.
 	Depth    int
 	MaxDelay time.Duration // how long a partial batch may wait for more samples; 0 disables waiting
-	// Prefill tells forecasts that an executor fills its next batch while the present batch runs. See Queue.Peek.
-	Prefill bool
 }
 
 // Sample is a queued model input, such as a frame or a tile. K identifies a model session, and V is the caller's
@@ -44,9 +42,6 @@ type Sample[K comparable, V any] struct {
 	// Standing says how often the line, and this sample's camera, have recently missed deadlines. It is set only if the
 	// sample is a whole frame that runs on a CPU.
 	Standing Standing
-	// PrefilledSize is the size of the batch into which the sample has already been written, or 0. A batch of that size
-	// needs no time to fill the sample. The caller may change this field while the sample is queued.
-	PrefilledSize int
 
 	// due and arrived are Deadline and Arrival, measured from the creation of the queue. Without a deadline, due is
 	// noDeadline.
@@ -200,6 +195,14 @@ func (q *Queue[K, V]) Observe(session K, size int, took time.Duration, now time.
 	}
 }
 
+// ObserveLane records how long a batch took on a lane of an accelerator. The argument `running` is the mean number of
+// batches that were on the accelerator during that time, including this one.
+func (q *Queue[K, V]) ObserveLane(session K, size int, took time.Duration, running float64, now time.Time) {
+	if e := q.estimates[session]; e != nil {
+		q.Observe(session, size, e.pointFor(size).deviceTime(took, running), now)
+	}
+}
+
 // ObserveParallel records how long one sample took to run on all threads. Knowing this time lets an idle device accept
 // a sample that would be late on a single thread.
 func (q *Queue[K, V]) ObserveParallel(session K, took time.Duration, now time.Time) {
@@ -330,7 +333,7 @@ func (q *Queue[K, V]) ensureLane(priority int, session K, e *runEstimate) *lane[
 // minLatency returns the shortest time needed to decode and run a sample. The decoding time and the run time each count
 // only if they have been measured recently.
 func (q *Queue[K, V]) minLatency(s *Sample[K, V], e *runEstimate, t time.Duration) (need time.Duration) {
-	if s.rate != nil && s.rate.isFresh(t) && s.PrefilledSize == 0 {
+	if s.rate != nil && s.rate.isFresh(t) {
 		need = s.fill
 	}
 	if e.isTrusted(t) {
@@ -346,6 +349,7 @@ func (q *Queue[K, V]) runTime(s *Sample[K, V], e *runEstimate) time.Duration {
 	if q.idleExecutors() == len(q.busyUntil) {
 		least = min(least, e.minRunTime())
 	}
+	least = e.current[0].alone(least)
 	if s.Following == 0 {
 		return least
 	}

@@ -109,9 +109,7 @@ func (l *lane[K, V]) window(from, count, size int) window {
 		duration: p.Expected,
 	}
 	for _, s := range l.samples[from : from+count] {
-		if s.PrefilledSize != p.Size {
-			w.duration += s.fill
-		}
+		w.duration += s.fill
 	}
 	w.rate = float64(count) / float64(w.duration)
 	return w
@@ -124,14 +122,16 @@ func (l *lane[K, V]) meetsDeadline(w window, size int, t, begin time.Duration, c
 	if due == noDeadline {
 		return true
 	}
-	ends := begin + w.duration
-	switch p := l.estimate.current[size]; c {
+	p := l.estimate.current[size]
+	takes := w.duration
+	switch c {
 	case marginSlack, marginP90:
-		ends += time.Duration(float64(p.Expected) * (l.estimate.p90Ratio - 1))
+		takes += time.Duration(float64(p.Expected) * (l.estimate.p90Ratio - 1))
 	case marginP99:
-		ends += p.P99 - p.Expected
+		takes += p.P99 - p.Expected
 	case marginMean:
 	}
+	ends := begin + p.underLoad(takes)
 	if c == marginSlack {
 		due = t + time.Duration(slackFraction*float64(due-t))
 	}

@@ -3,7 +3,7 @@ package node
 import (
 	"log/slog"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/internal/config"
@@ -19,9 +19,9 @@ func OpenRuntime(c config.Config, log *slog.Logger) (*runtimes.Runtime, error) {
 }
 
 // deviceConfig returns the devices that the settings select on this machine.
-func (n *Node) deviceConfig() inference.DeviceConfig {
+func (n *Node) deviceConfig() device.Selection {
 	c := n.cfg.Models
-	return inference.DeviceConfig{
+	return device.Selection{
 		List:       n.runtime.Select(c.Providers),
 		CPU:        n.runtime.CPU(),
 		Auto:       provider.IsAuto(c.Providers),

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
 	outputs "github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -32,7 +32,7 @@ const simulatedDevice = "simulated:0"
 //
 // With gpu:instant, a run takes no time and no CPU, because it returns the outputs of the first run of that batch size.
 // This mode therefore suits only networks whose output is constant.
-func withSimulatedGPU(r backend.Runtime, config *inference.DeviceConfig) backend.Runtime {
+func withSimulatedGPU(r backend.Runtime, config *device.Selection) backend.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
 		return r

@@ -3,8 +3,8 @@
 package node
 
 import (
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
@@ -15,6 +15,6 @@ func withFailpoint(s pipeline.Store) pipeline.Store { return s }
 func withSleep(r backend.Runtime) backend.Runtime { return r }
 
 // withSimulatedGPU returns r unchanged in production builds. Test builds use this hook to simulate a GPU.
-func withSimulatedGPU(r backend.Runtime, _ *inference.DeviceConfig) backend.Runtime {
+func withSimulatedGPU(r backend.Runtime, _ *device.Selection) backend.Runtime {
 	return r
 }

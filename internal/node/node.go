@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/cluster/routing"
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
@@ -261,7 +262,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 		Queue:         c.Queue,
 		MaxBatchDelay: c.MaxBatchDelay,
 		Devices:       devices,
-		Planning: inference.PlanningConfig{
+		Planning: device.Planning{
 			Budget:  c.Measure,
 			Dir:     filepath.Join(n.cfg.Node.DataDir, "plans"),
 			Library: "onnxruntime " + n.runtime.Version(),

@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -112,7 +112,7 @@ func (b *bench) recordGolden(ctx context.Context, v models.Variant, from *golden
 		set.ReportAt = 0
 	}
 	set.ReportAt = max(set.ReportAt, b.manifest.Output.ScoreFloor+set.Tolerance.Score)
-	inputs := make([]inference.GoldenInput, len(samples))
+	inputs := make([]golden.Input, len(samples))
 	for i, s := range samples {
 		var err error
 		inputs[i].Name = fmt.Sprint(v.Name, "-", i+1)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
@@ -37,7 +38,7 @@ type Engine interface {
 	Memory(r *inspection.Recipe, m inspection.ModelRef) inspection.MemoryCost
 	// Profile returns a model's measured speed and the execution plan chosen from it. The model is measured first if it
 	// has no plan yet, or if `again` is true.
-	Profile(ctx context.Context, name, version string, again bool) (inference.Profile, error)
+	Profile(ctx context.Context, name, version string, again bool) (device.Profile, error)
 }
 
 // retireDelay is how long a replaced recipe revision stays loaded in the engine. The delay is for frames that were

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/revisions"
@@ -115,8 +116,8 @@ func (e *fakeEngine) Retain(ctx context.Context, name, version string) (inspecti
 
 func (e *fakeEngine) Models() []inference.Status { return nil }
 
-func (e *fakeEngine) Profile(context.Context, string, string, bool) (inference.Profile, error) {
-	return inference.Profile{}, inspection.ErrUnknownModel
+func (e *fakeEngine) Profile(context.Context, string, string, bool) (device.Profile, error) {
+	return device.Profile{}, inspection.ErrUnknownModel
 }
 
 func (e *fakeEngine) pin(r *inspection.Recipe, n int) {

@@ -10,7 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -95,7 +95,7 @@ func (m *SortModel) goldenSet(ctx context.Context, cfg Config, files map[string]
 		if err != nil {
 			return set, err
 		}
-		golden := models.GoldenImage{Image: inference.GoldenFile(fmt.Sprint("class-", class.Number), data)}
+		golden := models.GoldenImage{Image: golden.File(fmt.Sprint("class-", class.Number), data)}
 		files[golden.Image] = data
 		for k, score := range scores[c*copies] {
 			if float64(score) >= set.ReportAt {

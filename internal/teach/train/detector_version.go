@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inference/runtimes"
@@ -161,24 +161,24 @@ func (m *DetectorModel) recordGolden(
 	ctx context.Context, searchers []*searcher, images []*image.NRGBA, found [][2][]inspection.Candidate,
 ) error {
 	const wanted, triesPerImage = 2, 3
-	var golden []GoldenImage
-	var answers []inference.GoldenRecord
+	var chosen []GoldenImage
+	var answers []golden.Record
 	try := func(name string, im *image.NRGBA, needsBox bool) error {
 		answer, isStable, err := stableAnswer(ctx, searchers, im)
 		if err != nil || needsBox && (!isStable || len(answer.Expect) == 0) {
 			return err
 		}
 		data, err := quickPNG(im)
-		golden = append(golden, GoldenImage{Name: name, Image: data})
+		chosen = append(chosen, GoldenImage{Name: name, Image: data})
 		answers = append(answers, answer)
 		return err
 	}
 	for rank := range triesPerImage {
 		for i, im := range images {
-			if len(golden) == wanted || rank >= len(found[i][0]) {
+			if len(chosen) == wanted || rank >= len(found[i][0]) {
 				continue
 			}
-			if err := try(fmt.Sprint("object-", len(golden)+1), isolate(im, found[i][0][rank].Box), true); err != nil {
+			if err := try(fmt.Sprint("object-", len(chosen)+1), isolate(im, found[i][0][rank].Box), true); err != nil {
 				return err
 			}
 		}
@@ -190,7 +190,7 @@ func (m *DetectorModel) recordGolden(
 	set.Tolerance.Score = goldenTolerance
 	set.Tolerance.BoxPx = goldenPx
 	var err error
-	m.golden, err = newGoldenSet(m.manifest, set, golden, answers)
+	m.golden, err = newGoldenSet(m.manifest, set, chosen, answers)
 	return err
 }
 
@@ -214,7 +214,7 @@ func isolate(im *image.NRGBA, b inspection.Box) *image.NRGBA {
 // boxes for copies of the image with faint noise, which changes the rounding as another processor would.
 func stableAnswer(
 	ctx context.Context, searchers []*searcher, im *image.NRGBA,
-) (answer inference.GoldenRecord, isStable bool, _ error) {
+) (answer golden.Record, isStable bool, _ error) {
 	const runs = 3
 	var found [runs][]inspection.Candidate
 	err := parallel.Try(ctx, runs, func(_ *struct{}, run int) (err error) {

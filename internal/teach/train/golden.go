@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -94,11 +95,11 @@ func defaultTolerance() models.Tolerance {
 
 // newGoldenSet adds the images and the model's answers to `set`, and appends the set to the text of a manifest.
 func newGoldenSet(
-	manifest []byte, set models.Golden, inputImages []GoldenImage, answers []inference.GoldenRecord,
+	manifest []byte, set models.Golden, inputImages []GoldenImage, answers []golden.Record,
 ) (*GoldenSet, error) {
 	out := &GoldenSet{Files: map[string][]byte{}}
 	for i, a := range answers {
-		set.Images = append(set.Images, a.Image(inference.GoldenInput(inputImages[i]), out.Files))
+		set.Images = append(set.Images, a.Image(golden.Input(inputImages[i]), out.Files))
 	}
 	out.Section = set.Text()
 	out.Manifest = slices.Concat([]byte(strings.TrimRight(string(manifest), "\n")+"\n\n"), []byte(out.Section))
@@ -189,7 +190,7 @@ func (v versionFolder) infer(
 	reportAt float64,
 	inputImages []GoldenImage,
 	log *slog.Logger,
-) (answers []inference.GoldenRecord, err error) {
+) (answers []golden.Record, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
 	if err != nil {
 		return nil, err
@@ -207,9 +208,9 @@ func (v versionFolder) infer(
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, e.Close()) }()
-	inputs := make([]inference.GoldenInput, len(inputImages))
+	inputs := make([]golden.Input, len(inputImages))
 	for i, p := range inputImages {
-		inputs[i] = inference.GoldenInput{
+		inputs[i] = golden.Input{
 			Name:      p.Name,
 			Image:     p.Image,
 			Reference: p.Reference,

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inference/parallel"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/diskcache"
@@ -175,9 +175,9 @@ func (m *Model) goldenSet(
 		reportAt = ProposedScore
 	}
 	set := models.Golden{Tolerance: tolerance, ReportAt: max(reportAt, manifest.Output.ScoreFloor+tolerance.Score)}
-	answers := make([]inference.GoldenRecord, len(images))
+	answers := make([]golden.Record, len(images))
 	for i, exact := range outputs[0] {
-		if answers[i], err = inference.GoldenRecordOf(manifest, exact, set.ReportAt); err != nil {
+		if answers[i], err = golden.RecordOf(manifest, exact, set.ReportAt); err != nil {
 			return nil, err
 		}
 	}

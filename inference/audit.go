@@ -1,0 +1,165 @@
+package inference
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// firstAudits is how many frames the CPU checks without a pause, so that a wrong device is caught early.
+	firstAudits = 8
+	// auditPause is the pause before the next passed frame is checked, as a multiple of the time that the last check
+	// took. It limits the checks to a twentieth of one core.
+	auditPause = 19
+	// maxKnownDefects is how many of a product's known defects are inspected when its recipe is prepared.
+	maxKnownDefects = 4
+)
+
+// auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks run
+// one at a time and after the frame has been answered, because the CPU may be too slow for the line's deadlines.
+type auditor struct {
+	running sync.WaitGroup
+
+	mu   sync.Mutex
+	busy bool
+	// lastPassed and lastStopped are the latest checks of a frame that passed and of one that did not. A frame that did
+	// not pass may end the checks, so it does not wait for the pause after a passed one.
+	lastPassed, lastStopped auditRecord
+}
+
+type auditRecord struct {
+	count int
+	next  time.Time // next is when the pause after the check ends.
+}
+
+// begin reports whether a frame is to be checked now. If so, the caller must call `end` afterwards.
+func (a *auditor) begin(passed bool) (end func(), ok bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last := &a.lastStopped
+	if passed {
+		last = &a.lastPassed
+	}
+	start := time.Now()
+	if a.busy || last.count >= firstAudits && start.Before(last.next) {
+		return nil, false
+	}
+	a.busy = true
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.busy = false
+		last.count++
+		last.next = time.Now().Add(auditPause * time.Since(start))
+	}, true
+}
+
+// restart makes the next frames count as the first ones again.
+func (a *auditor) restart() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lastPassed = auditRecord{}
+	a.lastStopped = auditRecord{}
+}
+
+// checkedModels returns the models that judge a frame, which leaves out a belt's detector.
+func (in *instance) checkedModels() []*loadedModel { return in.models[:len(in.recipe.CheckModels())] }
+
+// sampleForAudit may check a frame that an accelerator has just judged, in the background.
+func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
+	if j.Device == "" || j.Device == backend.CPU || job.Trial != nil {
+		return
+	}
+	in, err := e.acquireInstance(job.Recipe, job.Model)
+	if err != nil {
+		return
+	}
+	var end func()
+	ok := slices.ContainsFunc(in.checkedModels(), (*loadedModel).IsUnproven)
+	if ok {
+		end, ok = e.auditor.begin(j.Verdict == inspection.Pass)
+	}
+	if !ok {
+		e.releaseInstance(in)
+		return
+	}
+	// Copy the image, because its buffer may be a camera's shared memory, which must not wait for the check.
+	job.Frame.Image.Data = inspection.NewBuffer(nil, bytes.Clone(job.Frame.Image.Data.Bytes()))
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed {
+		return // Close frees the instance.
+	}
+	e.auditor.running.Go(func() {
+		defer e.releaseInstance(in)
+		defer end()
+		e.audit(e.running, in, job.Frame, inspection.PriorityBulk)
+	})
+}
+
+// auditKnownDefects inspects the product's known defects on the CPU, if a model lacks a defect to test accelerators on.
+// The accelerators that run the model, or get it later, must reproduce what the CPU finds.
+func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
+	if e.knownDefects == nil || !slices.ContainsFunc(in.checkedModels(), (*loadedModel).LacksDefect) {
+		return
+	}
+	inspected := 0
+	for frame := range e.knownDefects(ctx, in.recipe) {
+		e.audit(ctx, in, frame, inspection.PriorityBackground)
+		if inspected++; inspected == maxKnownDefects || ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must keep
+// the instance loaded. A frame that cannot be inspected proves nothing, and is skipped.
+func (e *Engine) audit(ctx context.Context, in *instance, frame inspection.Frame, priority inspection.Priority) {
+	view := e.auditView(in)
+	frame.Simulated = true // This keeps the frame out of the statistics for production.
+	job := inspection.Job{Frame: frame, Recipe: in.recipe, Model: in.ref, Priority: priority}
+	var j inspection.Judgement
+	if err := inspection.CatchPanic(func() (err error) {
+		j, err = e.inspectWith(ctx, job, view, schedule.Standing{})
+		return err
+	}); err != nil {
+		e.log.Debug("a frame cannot be used to check the devices", "recipe", in.recipe.Name, "error", err)
+		return
+	}
+	var called []float64
+	for _, d := range j.Defects {
+		if d.Called {
+			called = append(called, d.Score)
+		}
+	}
+	for _, l := range view.checkedModels() {
+		l.audit.Compare(ctx, called)
+	}
+}
+
+// auditView returns a view of the instance whose models run on the CPU, and keep their samples. The view counts as one
+// job of the instance.
+func (e *Engine) auditView(in *instance) *instance {
+	e.mu.Lock()
+	in.jobs++
+	view := *in
+	e.mu.Unlock()
+	view.viewOf = in
+	view.objectLoads = &objectLoads{}
+	view.models = nil
+	for _, l := range in.models {
+		audited := wrapModel(l.Model)
+		audited.aliasing = l.aliasing
+		audited.audit = l.NewAudit()
+		view.models = append(view.models, audited)
+	}
+	view.assignModels()
+	return &view
+}

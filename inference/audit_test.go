@@ -1,0 +1,166 @@
+//go:build gocv_specific_modules
+
+package inference
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	goodPart = 20
+	badPart  = 250
+)
+
+func blindGPU() *simulatedDevice { return &simulatedDevice{id: "cuda:0", each: ms, blind: true} }
+
+// verdict inspects a frame, lets any check of it finish, and returns the verdict with the device.
+func (r *deviceRig) verdict(value byte) string {
+	r.t.Helper()
+	j, err := r.Inspect(r.t.Context(), r.job(value, 8, 0))
+	mustSucceed(r.t, err)
+	r.auditor.running.Wait()
+	return j.Verdict.String() + " on " + j.Device
+}
+
+func (r *deviceRig) wantVerdict(value byte, want string) {
+	r.t.Helper()
+	if got := r.verdict(value); got != want {
+		r.t.Errorf("frame %d: got %s, want %s", value, got, want)
+	}
+}
+
+func (r *deviceRig) wantDisagreement(reported bool) {
+	r.t.Helper()
+	if got := strings.Join(r.Models()[0].Fallbacks, "\n"); !strings.Contains(got, "cuda:0: it disagrees with the CPU") {
+		r.t.Errorf("got the warnings %q, want the disagreement", got)
+	}
+	if got := r.reported.Load(); (got != nil) != reported || reported && (got.Device != "cuda:0" || got.Model != r.model) {
+		r.t.Errorf("got the report %+v, want one: %v", got, reported)
+	}
+}
+
+func TestBlindDeviceGetsNoFrameIfADefectIsKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, knownDefects: []byte{9, badPart}}
+		r := loadedDeviceRig(t, c)
+		r.wantVerdict(goodPart, "PASS on cpu")
+		r.wantVerdict(badPart, "FAIL on cpu")
+		r.wantDisagreement(false)
+	})
+}
+
+func TestWrongDeviceGetsNoFrameWithoutAnyImage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gpu := &simulatedDevice{id: "cuda:0", each: ms, wrong: true}
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+		r.wantVerdict(badPart, "FAIL on cpu")
+		r.wantDisagreement(false)
+	})
+}
+
+func TestCPUCatchesABlindDeviceAmongItsPasses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, plans: t.TempDir()}
+		r := loadedDeviceRig(t, c)
+		for range 3 * firstAudits {
+			r.wantVerdict(goodPart, "PASS on cuda:0")
+		}
+		time.Sleep(10 * time.Second)
+		r.wantVerdict(badPart, "PASS on cuda:0")
+		r.wantDisagreement(true)
+		r.wantVerdict(badPart, "FAIL on cpu")
+
+		c.listed = []*simulatedDevice{blindGPU()}
+		restarted := loadedDeviceRig(t, c)
+		restarted.wantVerdict(badPart, "FAIL on cpu")
+		restarted.wantDisagreement(true)
+		if first, again := r.reported.Load(), restarted.reported.Load(); !first.At.Equal(again.At) {
+			t.Errorf("got %+v after the restart, want %+v again", again, first)
+		}
+	})
+}
+
+// The device passes parts, a person finds an escape among them, and the node restarts with that known defect.
+func TestPartsFromBeforeARestartBecomeSuspect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, plans: t.TempDir()}
+		loadedDeviceRig(t, c).wantVerdict(goodPart, "PASS on cuda:0")
+		c.listed = []*simulatedDevice{blindGPU()}
+		c.knownDefects = []byte{badPart}
+		loadedDeviceRig(t, c).wantDisagreement(true)
+	})
+}
+
+func TestSecondProductTestsTheDeviceOnItsOwnDefects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		known := []byte{goodPart}
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, knownDefects: known})
+		r.wantVerdict(goodPart, "PASS on cuda:0")
+		known[0] = badPart
+		r.recipe = goldenRecipe()
+		r.recipe.Name = "second"
+		r.recipe.Digest = "second"
+		r.load()
+		r.wantVerdict(badPart, "FAIL on cpu")
+		r.wantDisagreement(true)
+	})
+}
+
+func TestChecksEndWhenADefectHasBeenReproduced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cpu := newSimulatedCPU(20 * ms)
+		gpu := &simulatedDevice{id: "cuda:0", each: ms}
+		r := loadedDeviceRig(t, rigConfig{cpu: cpu, listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+		cpuRunsFor := func(frames int) int {
+			before := cpu.runs
+			for range frames {
+				r.wantVerdict(goodPart, "PASS on cuda:0")
+				time.Sleep(10 * ms)
+			}
+			return cpu.runs - before
+		}
+		cpuRunsFor(firstAudits)
+		if got := cpuRunsFor(1000); got == 0 || got > 50 {
+			t.Errorf("the CPU made %d runs beside 1000 passes, want a small sample", got)
+		}
+		r.wantVerdict(badPart, "FAIL on cuda:0")
+		if got := cpuRunsFor(1000); got != 0 || r.reported.Load() != nil {
+			t.Errorf("the CPU made %d runs after the proof, and %+v was reported", got, r.reported.Load())
+		}
+
+		// A device that returns from a fault must reproduce that defect again.
+		gpu.set(func() { gpu.lost = true })
+		r.wantVerdict(goodPart, "PASS on cpu")
+		gpu.set(func() { gpu.lost, gpu.blind = false, true })
+		time.Sleep(5 * maxReturnDelay)
+		r.wantVerdict(badPart, "FAIL on cpu")
+		if got := r.reported.Load(); got != nil {
+			t.Errorf("got %+v, although the device was right when it passed parts", got)
+		}
+	})
+}
+
+func TestDefectInOneTileProvesOrExposesTheDevice(t *testing.T) {
+	for blind, want := range map[bool]string{false: "cuda:0", true: backend.CPU} {
+		synctest.Test(t, func(t *testing.T) {
+			gpu := &simulatedDevice{id: "cuda:0", each: ms, blind: blind}
+			r := newDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+			r.recipe.Tiling = inspection.Tiling{Width: 8, Height: 8}
+			r.load()
+			job := r.job(goodPart, 8*100, 0)
+			job.Frame.Image.Data.Bytes()[8*77] = badPart
+			_, err := r.Inspect(t.Context(), job)
+			mustSucceed(t, err)
+			r.auditor.running.Wait()
+			if got := r.Models()[0].Device; got != want || r.loaded[r.model.Digest].IsUnproven() {
+				t.Errorf("blind: %v: the model runs on %s, want %s and no further checks", blind, got, want)
+			}
+		})
+	}
+}
