@@ -255,9 +255,16 @@ func (n *Node) openEngine(context.Context) (err error) {
 	c := n.cfg.Inference
 	devices := n.deviceConfig()
 	runtime := withSimulatedGPU(withSleep(n.runtime), &devices)
+	knownDefects := replay.KnownDefects{
+		Store:       n.testSetStore(),
+		Images:      n.images,
+		Calibration: n.bindings.CalibrationForReplay,
+		Log:         n.log,
+	}
 	n.engine, err = inference.New(inference.Config{
 		Calibration:   n.calibrations.Find,
 		Addons:        n.models,
+		KnownDefects:  knownDefects.Frames,
 		Threads:       c.Threads,
 		Queue:         c.Queue,
 		MaxBatchDelay: c.MaxBatchDelay,

@@ -47,12 +47,19 @@ type replayer struct {
 
 // Inspect implements inspection.Inspector.
 func (p replayer) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
-	recorded := p.calibrations.NameOf(job.Frame.Optics())
-	isUnnamed := recorded == inspection.DefaultCalibration || recorded == inspection.NoCalibration
-	if wanted := job.Recipe.Calibration; wanted != recorded && (wanted != "" || !isUnnamed) {
-		job.Frame.Calibration = p.choose(job.Recipe, job.Frame.View, job.Frame.Optics(), anyRevision)
-	}
+	job.Frame.Calibration = p.CalibrationForReplay(job.Recipe, &job.Frame)
 	return p.next.Inspect(ctx, job)
+}
+
+// CalibrationForReplay returns the calibration with which r judges the recorded frame f. That is the frame's own
+// calibration, unless r asks for one with another name.
+func (s *Service) CalibrationForReplay(r *inspection.Recipe, f *inspection.Frame) int {
+	recorded := s.calibrations.NameOf(f.Optics())
+	isUnnamed := recorded == inspection.DefaultCalibration || recorded == inspection.NoCalibration
+	if wanted := r.Calibration; wanted != recorded && (wanted != "" || !isUnnamed) {
+		return s.choose(r, f.View, f.Optics(), anyRevision)
+	}
+	return f.Calibration
 }
 
 func anyRevision(inspection.ConfigRevision) bool { return true }

@@ -331,22 +331,7 @@ func (s *Service) inspect(
 	image inspection.Image,
 ) (j inspection.Judgement, err error) {
 	job := inspection.Job{
-		Frame: inspection.Frame{
-			Key:       inspection.FrameKey{Line: im.Line, Station: im.Station, Camera: im.Camera},
-			View:      im.View,
-			Reference: im.Reference,
-			Serial:    im.Stated.Serial,
-			Lot:       im.Stated.Lot,
-			Recipe:    with.Recipe.Name,
-			// Mark the frame as simulated, so that an old image does not affect the monitoring of current lighting.
-			Simulated: true,
-			Image:     image,
-
-			Sensor:      im.Sensor,
-			Calibration: im.Calibration,
-			LocalTime:   im.LocalTime,
-			Expiry:      im.Expiry,
-		},
+		Frame:    im.frame(with.Recipe.Name, image),
 		Recipe:   with.Recipe,
 		Model:    with.Model,
 		Priority: inspection.PriorityBulk,

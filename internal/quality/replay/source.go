@@ -136,6 +136,26 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 	}
 }
 
+// frame returns the frame in which the named recipe judges the image again.
+func (im *ReplayImage) frame(recipe string, image inspection.Image) inspection.Frame {
+	return inspection.Frame{
+		Key:       inspection.FrameKey{Line: im.Line, Station: im.Station, Camera: im.Camera},
+		View:      im.View,
+		Reference: im.Reference,
+		Serial:    im.Stated.Serial,
+		Lot:       im.Stated.Lot,
+		Recipe:    recipe,
+		// Mark the frame as simulated, so that an old image does not affect the monitoring of current lighting.
+		Simulated: true,
+		Image:     image,
+
+		Sensor:      im.Sensor,
+		Calibration: im.Calibration,
+		LocalTime:   im.LocalTime,
+		Expiry:      im.Expiry,
+	}
+}
+
 // ImageOfItem returns a test image in the form in which a replay judges it.
 func ImageOfItem(it inspection.TestItem) ReplayImage {
 	im := imageOfFrame(it.Frame, it.Image)
