@@ -8,8 +8,8 @@ import (
 )
 
 // ContainmentScope selects the frames to examine in a containment (a search for wrongly passed parts). A zero field
-// matches everything, but either From or Lot must be set. Simulated frames, challenge parts and duplicate images are
-// never included.
+// matches everything, but a user must set either From or Lot. Simulated frames, challenge parts and duplicate images
+// are never included.
 type ContainmentScope struct {
 	Line    string   `json:"line,omitempty"`
 	Station string   `json:"station,omitempty"`
@@ -17,11 +17,16 @@ type ContainmentScope struct {
 	Recipes []string `json:"recipes,omitempty"`
 	// Expiry limits the search to the frames that a check has passed against this date, as Frame.Expiry states it.
 	Expiry string `json:"expiry,omitempty"`
+	// Device limits the search to the frames that this accelerator has passed with Model, which is a single model. Node
+	// names the device's node, and is empty outside a cluster.
+	Device string   `json:"device,omitempty"`
+	Node   string   `json:"node,omitempty"`
+	Model  ModelRef `json:"model,omitzero"`
 	// Lines limits the search to the production lines that its author is allowed to see.
 	Lines []string `json:"lines,omitempty"`
 	// From and To select the time range [From, To). A frame matches if it was received in that range, or if its part's
 	// first image was taken in that range. To is capped at the time of the containment's dry run, unless Expiry
-	// is set.
+	// or Device is set.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 }

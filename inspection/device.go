@@ -1,6 +1,10 @@
 package inspection
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // Device is a CPU or GPU, accessed through one provider. A GPU that two providers support appears as two Devices.
 type Device struct {
@@ -56,4 +60,32 @@ type Disagreement struct {
 	Model  ModelRef
 	Reason string    // Reason describes the difference in one line.
 	At     time.Time // At is when the device lost the model. It stays the same if the disagreement is reported again.
+}
+
+// ModelOnDevice returns the member of Judgement.Device which says that the named model ran on an accelerator.
+func ModelOnDevice(model, device string) string { return model + "=" + device }
+
+// JoinDevices returns Judgement.Device for a frame, or "" if no accelerator has worked on the frame. accelerators[i]
+// lists the accelerators whose outputs were used for models[i], even if the CPU computed the rest after a failover.
+//
+// If one accelerator ran all the models, the result is its ID. Otherwise the result names each pair, as in
+// "cover=cuda:0+screws=cuda:1", so that a Disagreement makes only the frames of its own pair suspect.
+func JoinDevices(models []ModelRef, accelerators [][]string) string {
+	var pairs, devices []string
+	ranAll := true
+	for i, m := range models {
+		ranAll = ranAll && len(accelerators[i]) > 0
+		for _, id := range accelerators[i] {
+			if pair := ModelOnDevice(m.Name, id); !slices.Contains(pairs, pair) {
+				pairs = append(pairs, pair)
+			}
+			if !slices.Contains(devices, id) {
+				devices = append(devices, id)
+			}
+		}
+	}
+	if ranAll && len(devices) == 1 {
+		return devices[0]
+	}
+	return strings.Join(pairs, ModelSeparator)
 }

@@ -386,7 +386,8 @@ type Judgement struct {
 	Model   ModelRef       `json:"model"`
 	Recipe  RecipeRef      `json:"recipe"`
 	Node    string         `json:"node"`
-	Device  string         `json:"device,omitempty"` // the Device.ID on which the model ran, if any
+	// Device is the Device.ID on which the models ran, or "" if none ran. See JoinDevices for several devices.
+	Device string `json:"device,omitempty"`
 	// Variant names the graph of the model that ran, such as "default" or "int8". The names for several models are
 	// joined by ModelSeparator, in the order of Model.
 	Variant string    `json:"variant,omitempty"`

@@ -12822,6 +12822,15 @@ components:
         expiry:
           type: string
           description: Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has passed against this earlier date, such as 2029-01-31. It is ignored in a request.
+        device:
+          type: string
+          description: Set by the node if an accelerator has computed a model differently from the CPU. The containment then holds the parts that this device, such as cuda:0, has passed with `model`. It is ignored in a request, as are the next two.
+        node:
+          type: string
+          description: The node that has `device`. Absent outside a cluster.
+        model:
+          type: string
+          description: The model that `device` has computed wrongly, as NAME@VERSION.
       description: Selects the frames to search for wrongly passed parts. Empty fields match everything, but either `from` or `lot` is required.
       required:
         - line
@@ -15480,7 +15489,7 @@ components:
           nullable: true
         device:
           type: string
-          description: 'The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran.'
+          description: 'The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran. If the models ran on different devices, it names those on accelerators, as in cover=cuda:0+screws=cuda:1.'
         regions:
           type: array
           items:

@@ -275,6 +275,8 @@ func (n *Node) openEngine(context.Context) (err error) {
 			Library: "onnxruntime " + n.runtime.Version(),
 		},
 		Image: imageLimits(n.cfg),
+		// n.jobs is still nil here, but it is set before Run loads the first model.
+		OnDisagreement: func(d inspection.Disagreement) { n.jobs.containments.ReportDisagreement(n.cfg.Name(), d) },
 	}, runtime, repo, n.cfg.Name(), n.log, n.reg)
 	if err != nil {
 		return err

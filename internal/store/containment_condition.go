@@ -186,12 +186,32 @@ func inScope(d Dialect, scope inspection.ContainmentScope) *filterSQL {
 	if scope.Lot != "" {
 		sel.addTerm("(r.lot = %[1]s OR r.lot = '' AND "+fmt.Sprintf(ofPart, "p.lot = %[1]s")+")", scope.Lot)
 	}
+	if scope.Device != "" {
+		sel.restrictToPassesOfDevice(scope)
+	}
 	taken := takenByWallClock(d)
 	from := sel.addArg(max(scope.From.UnixMicro(), 0))
 	until := sel.addArg(scope.To.UnixMicro())
 	spooled := fmt.Sprintf(ofPart, taken+" >= "+from+" AND "+taken+" < "+until)
 	sel.terms = append(sel.terms, "r.received >= "+from, "(r.received < "+until+" OR "+spooled+")")
 	return &sel
+}
+
+// restrictToPassesOfDevice keeps the results that scope.Device has passed with scope.Model. It tests every judgement
+// that counts, because a frame may have been judged late, or by two nodes.
+func (s *filterSQL) restrictToPassesOfDevice(scope inspection.ContainmentScope) {
+	pair := inspection.ModelOnDevice(scope.Model.Name, scope.Device)
+	terms := []string{
+		"j.verdict = 'PASS'",
+		"j.role <> 'rejudge'",
+		"(j.device = " + s.addArg(scope.Device) + " OR " + hasMember("j.device", s.addArg(pair)) + ")",
+		hasMember("j.model_digest", s.addArg(scope.Model.Digest)),
+	}
+	if scope.Node != "" {
+		terms = append(terms, "j.node = "+s.addArg(scope.Node))
+	}
+	judgements := "judgements j WHERE j.n " + JudgementsOf("r.n") + " AND " + rowByRow(terms...)
+	s.terms = append(s.terms, "(SELECT count(*) FROM "+judgements+") > 0")
 }
 
 // HasFrame reports whether the containment's scope has a frame whose row number is greater than `after`.

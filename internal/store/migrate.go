@@ -23,7 +23,7 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 7
+	sharedSchemaVersion = 8
 	// oldestRelease is the oldest version of Assay whose data this program opens, and oldestSchemaVersion is the
 	// version of its schema.
 	oldestRelease       = "0.5.0"

@@ -44,15 +44,18 @@ func isReplaced(kind inspection.RevisionKind, name, digest, instant string) stri
 	)
 }
 
+// hasMember returns an SQL condition that holds if `member` is one of the values in `list`, which are joined by
+// inspection.ModelSeparator. Both arguments are SQL expressions.
+func hasMember(list, member string) string {
+	const framed = "'" + inspection.ModelSeparator + "' || %s || '" + inspection.ModelSeparator + "'"
+	list = fmt.Sprintf(framed, list)
+	return fmt.Sprintf("replace(%[1]s, %[2]s, '') <> %[1]s", list, fmt.Sprintf(framed, member))
+}
+
 // replacedModels returns SQL that finds which of a judgement's models had been replaced by another version before the
 // given time. The judgement must have the alias j. The SQL yields the models' names joined into one string, or an empty
 // string.
 func replacedModels(instant string) string {
-	lists := func(list, member string) string {
-		const framed = "'" + inspection.ModelSeparator + "' || %s || '" + inspection.ModelSeparator + "'"
-		list = fmt.Sprintf(framed, list)
-		return fmt.Sprintf("replace(%[1]s, %[2]s, '') <> %[1]s", list, fmt.Sprintf(framed, member))
-	}
 	// This subquery is only for judgements that used several models. It is slow, because it scans every past model
 	// activation.
 	several := fmt.Sprintf(`(SELECT coalesce(string_agg(a.name, '%[1]s'), '') FROM config_revisions a
@@ -62,9 +65,9 @@ func replacedModels(instant string) string {
 		inspection.ModelSeparator,
 		inspection.RevisionActivation,
 		instant,
-		lists("j.model_name", "a.name"),
-		lists("j.model_digest", "a.digest"),
-		lists("j.model_digest", "c.digest"),
+		hasMember("j.model_name", "a.name"),
+		hasMember("j.model_digest", "a.digest"),
+		hasMember("j.model_digest", "c.digest"),
 	)
 	return fmt.Sprintf("(CASE WHEN replace(j.model_name, '%s', '') <> j.model_name THEN %s WHEN %s THEN j.model_name "+
 		"ELSE '' END)",

@@ -5488,6 +5488,12 @@ export interface components {
             lines: string[];
             /** @description Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has passed against this earlier date, such as 2029-01-31. It is ignored in a request. */
             expiry?: string;
+            /** @description Set by the node if an accelerator has computed a model differently from the CPU. The containment then holds the parts that this device, such as cuda:0, has passed with `model`. It is ignored in a request, as are the next two. */
+            device?: string;
+            /** @description The node that has `device`. Absent outside a cluster. */
+            node?: string;
+            /** @description The model that `device` has computed wrongly, as NAME@VERSION. */
+            model?: string;
         };
         /**
          * @description - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.
@@ -6941,7 +6947,7 @@ export interface components {
             at: string | null;
             /** @description A map of anomaly scores, if the model outputs one. */
             heatmap: components["schemas"]["Heatmap"] | null;
-            /** @description The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran. */
+            /** @description The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran. If the models ran on different devices, it names those on accelerators, as in cover=cuda:0+screws=cuda:1. */
             device: string;
             /** @description The result for each region that a tool checked, in the recipe's order. */
             regions: components["schemas"]["RegionResult"][];

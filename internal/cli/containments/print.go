@@ -82,6 +82,9 @@ func describeScope(s *assayv1.ContainmentScope) string {
 		{"station", s.GetStation()},
 		{"lot", s.GetLot()},
 		{"expiry", s.GetExpiry()},
+		{"node", s.GetNode()},
+		{"device", s.GetDevice()},
+		{"model", s.GetModel()},
 	} {
 		if term[1] != "" {
 			terms = append(terms, term[0]+" "+term[1])
@@ -119,6 +122,9 @@ func show(ctx context.Context, a *cli.App, service client, c *assayv1.Containmen
 	unjudged := "To hold without looking"
 	if c.GetScope().GetExpiry() != "" {
 		unjudged = "Passed with the earlier expiry"
+	}
+	if c.GetScope().GetDevice() != "" {
+		unjudged = "Passed by the device"
 	}
 	if len(c.GetReplayIds()) > 0 {
 		unjudged = "Not judged again"

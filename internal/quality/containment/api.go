@@ -22,9 +22,9 @@ func (s *Service) statusWarnings(ctx context.Context) []inspection.Problem {
 	warnings, err := s.Warnings(ctx)
 	// ErrNotReady means that the database is unreachable. The node's status already has a warning for that.
 	if err != nil && !errors.Is(err, inspection.ErrNotReady) {
-		return []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE", "%v", err)}
+		warnings = []inspection.Problem{inspection.Problemf("STATUS_INCOMPLETE", "%v", err)}
 	}
-	return warnings
+	return append(warnings, s.uncontainedWarnings()...)
 }
 
 // handlers implements the containment API. A caller can see a containment only if it has access to every production
@@ -157,10 +157,6 @@ func fromContainment(c Containment) *assayv1.Containment {
 	if c.Examined != nil {
 		examined = new(proto.FromInt(*c.Examined))
 	}
-	var expiry *string
-	if c.Scope.Expiry != "" {
-		expiry = &c.Scope.Expiry
-	}
 	return &assayv1.Containment{
 		Id: c.ID,
 		Scope: &assayv1.ContainmentScope{
@@ -171,7 +167,10 @@ func fromContainment(c Containment) *assayv1.Containment {
 			From:    proto.FromTime(c.Scope.From),
 			To:      proto.FromTime(c.Scope.To),
 			Lines:   c.Scope.Lines,
-			Expiry:  expiry,
+			Expiry:  optional(c.Scope.Expiry),
+			Device:  optional(c.Scope.Device),
+			Node:    optional(c.Scope.Node),
+			Model:   optional(c.Scope.Model.Label()),
 		},
 		ReplayIds:     c.Replays,
 		State:         proto.EnumByName[assayv1.ContainmentState](c.State),
@@ -186,6 +185,14 @@ func fromContainment(c Containment) *assayv1.Containment {
 		AwayNodes:     c.Away,
 		ExaminedParts: examined,
 	}
+}
+
+// optional returns the value of an optional protobuf field, which is absent if the text is empty.
+func optional(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
 }
 
 func fromContainmentStep(s Step) *assayv1.ContainmentStep {

@@ -46,6 +46,8 @@ var suite = map[string]func(*testing.T, *plant){
 	"NamesThatMatchNothingAreRefused":        namesThatMatchNothingAreRefused,
 	"ACorrectedExpiryHoldsWhatPassedWithIt":  aCorrectedExpiryHoldsWhatPassedWithIt,
 	"AnExpiryIsHeldUntilAnOrderReturnsToIt":  anExpiryIsHeldUntilAnOrderReturnsToIt,
+	"ADisagreementHoldsWhatItsDevicePassed":  aDisagreementHoldsWhatItsDevicePassed,
+	"ADisagreementWarnsUntilPartsAreDecided": aDisagreementWarnsUntilPartsAreDecided,
 }
 
 func onDefect(kind inspection.DispositionKind, judgement, id int) inspection.Disposition {

@@ -125,8 +125,8 @@ func (s *Service) relist(ctx context.Context, g PendingGroup, as func(*inspectio
 	return s.store.Relist(ctx, g, listed)
 }
 
-// Warnings describes what each applied containment is still waiting for: frames to be judged again, or unreachable
-// nodes. It does no I/O unless a containment is in progress.
+// Warnings describes what each applied containment is still waiting for: frames to be judged again, unreachable
+// nodes, or decisions on the parts of a device. It does no I/O unless a containment is in progress.
 func (s *Service) Warnings(ctx context.Context) (warnings []inspection.Problem, _ error) {
 	if !s.store.HasOpenContainment() {
 		return nil, nil
@@ -147,7 +147,11 @@ func (s *Service) Warnings(ctx context.Context) (warnings []inspection.Problem, 
 		if err != nil {
 			return nil, err
 		}
-		for _, warning := range describeMissing(c, groups, away) {
+		ofDevice, err := s.deviceWarnings(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		for _, warning := range append(ofDevice, describeMissing(c, groups, away)...) {
 			warnings = append(warnings, warning.AtRecipes(c.Scope.Recipes).With("containment", c.ID))
 		}
 	}

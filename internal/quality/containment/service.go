@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -37,6 +38,8 @@ type Service struct {
 	awayNodes func(context.Context) (map[string]time.Time, error)
 	log       *slog.Logger
 	wake      chan struct{}
+	// disagreements has a key for each reported disagreement whose containment has yet to be stored.
+	disagreements sync.Map
 }
 
 // New returns a Service that keeps its state in s.
@@ -189,11 +192,16 @@ func (s *Service) afterDecision(ctx context.Context, id string, err error) (Cont
 	if err != nil {
 		return Containment{}, err
 	}
+	s.wakeUp()
+	return s.Get(ctx, id)
+}
+
+// wakeUp makes Run start its next round without waiting.
+func (s *Service) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
-	return s.Get(ctx, id)
 }
 
 // Get returns a containment, or ErrNotFound.

@@ -187,6 +187,8 @@ func auditContainment(t *store.Tx, action string, c Containment, step Step) erro
 	switch {
 	case c.State == "" && c.Scope.Expiry != "":
 		detail = "the parts that have passed with the expiry " + c.Scope.Expiry
+	case c.State == "" && c.Scope.Device != "":
+		detail = "the parts " + passedByDevice(c.Scope)
 	case c.State == "":
 		detail = strings.Join(append([]string{"a dry run"}, c.Replays...), ", replay ")
 	case len(c.Replays) == 0:

@@ -52,7 +52,9 @@ func (s *Service) Run(ctx context.Context) {
 
 // round advances each active containment by one step. An error in one containment does not block the others.
 func (s *Service) round(ctx context.Context) (active, more bool, err error) {
-	all, err := s.store.ActiveContainments(ctx)
+	err = s.containDisagreements(ctx)
+	all, listErr := s.store.ActiveContainments(ctx)
+	err = errors.Join(err, listErr)
 	for _, c := range all {
 		searching, searchErr := s.search(ctx, c)
 		judging, judgeErr := s.judgePending(ctx, c)
@@ -94,6 +96,8 @@ func (s *Service) search(ctx context.Context, c Containment) (more bool, err err
 		r := &page.Results[i]
 		outcome, replayed := outcomes[r.ID]
 		switch {
+		case c.Scope.Device != "":
+			listed = append(listed, Listing{Result: r, Why: passedByDevice(c.Scope)})
 		case len(c.Replays) == 0:
 			listed = append(listed, Listing{Result: r, Why: "not inspected again"})
 		// The replays missed this frame, because it arrived late or has no lot number. List it as pending, to be

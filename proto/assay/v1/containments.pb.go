@@ -164,7 +164,14 @@ type ContainmentScope struct {
 	Lines []string `protobuf:"bytes,7,rep,name=lines,proto3" json:"lines,omitempty"`
 	// Set by the node if a job order has corrected a lot's expiry. The containment then holds the parts that a check has
 	// passed against this earlier date, such as 2029-01-31. It is ignored in a request.
-	Expiry        *string `protobuf:"bytes,8,opt,name=expiry,proto3,oneof" json:"expiry,omitempty"`
+	Expiry *string `protobuf:"bytes,8,opt,name=expiry,proto3,oneof" json:"expiry,omitempty"`
+	// Set by the node if an accelerator has computed a model differently from the CPU. The containment then holds the
+	// parts that this device, such as cuda:0, has passed with `model`. It is ignored in a request, as are the next two.
+	Device *string `protobuf:"bytes,9,opt,name=device,proto3,oneof" json:"device,omitempty"`
+	// The node that has `device`. Absent outside a cluster.
+	Node *string `protobuf:"bytes,10,opt,name=node,proto3,oneof" json:"node,omitempty"`
+	// The model that `device` has computed wrongly, as NAME@VERSION.
+	Model         *string `protobuf:"bytes,11,opt,name=model,proto3,oneof" json:"model,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -251,6 +258,27 @@ func (x *ContainmentScope) GetLines() []string {
 func (x *ContainmentScope) GetExpiry() string {
 	if x != nil && x.Expiry != nil {
 		return *x.Expiry
+	}
+	return ""
+}
+
+func (x *ContainmentScope) GetDevice() string {
+	if x != nil && x.Device != nil {
+		return *x.Device
+	}
+	return ""
+}
+
+func (x *ContainmentScope) GetNode() string {
+	if x != nil && x.Node != nil {
+		return *x.Node
+	}
+	return ""
+}
+
+func (x *ContainmentScope) GetModel() string {
+	if x != nil && x.Model != nil {
+		return *x.Model
 	}
 	return ""
 }
@@ -1151,7 +1179,7 @@ var File_assay_v1_containments_proto protoreflect.FileDescriptor
 
 const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x86\x02\n" +
+	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf5\x02\n" +
 	"\x10ContainmentScope\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1160,8 +1188,15 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x04from\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
 	"\x05lines\x18\a \x03(\tR\x05lines\x12\x1b\n" +
-	"\x06expiry\x18\b \x01(\tH\x00R\x06expiry\x88\x01\x01B\t\n" +
-	"\a_expiry\"i\n" +
+	"\x06expiry\x18\b \x01(\tH\x00R\x06expiry\x88\x01\x01\x12\x1b\n" +
+	"\x06device\x18\t \x01(\tH\x01R\x06device\x88\x01\x01\x12\x17\n" +
+	"\x04node\x18\n" +
+	" \x01(\tH\x02R\x04node\x88\x01\x01\x12\x19\n" +
+	"\x05model\x18\v \x01(\tH\x03R\x05model\x88\x01\x01B\t\n" +
+	"\a_expiryB\t\n" +
+	"\a_deviceB\a\n" +
+	"\x05_nodeB\b\n" +
+	"\x06_model\"i\n" +
 	"\x0fContainmentStep\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12.\n" +

@@ -2153,6 +2153,7 @@ type Judgement struct {
 	// A map of anomaly scores, if the model outputs one.
 	Heatmap *Heatmap `protobuf:"bytes,13,opt,name=heatmap,proto3" json:"heatmap,omitempty"`
 	// The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran.
+	// If the models ran on different devices, it names those on accelerators, as in cover=cuda:0+screws=cuda:1.
 	Device string `protobuf:"bytes,14,opt,name=device,proto3" json:"device,omitempty"`
 	// The result for each region that a tool checked, in the recipe's order.
 	Regions []*RegionResult `protobuf:"bytes,20,rep,name=regions,proto3" json:"regions,omitempty"`

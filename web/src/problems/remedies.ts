@@ -71,6 +71,7 @@ const remedies: Partial<Record<Code, Place>> = {
   EJECTS_WITHOUT_IMAGE_LIMITS: 'checks',
   TOOL_AWAITS_KNOWN_PART: 'run',
   BINDING_CONFLICT: 'containment',
+  DEVICE_PARTS_HELD: 'review',
   CONTAINMENT_JUDGING: 'containment',
   CONTAINMENT_AWAITS_IMAGES: 'containment',
   CONTAINMENT_AWAITS_NODE: 'nodes',

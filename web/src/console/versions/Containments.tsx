@@ -18,9 +18,18 @@ import { Button, FramesFields, framesSince, lastShift, Stamp, toFilter, usePage 
 
 const stateOf = (it: Containment) => shortName(it.state, 'CONTAINMENT_STATE_')
 
-/** The parts of a corrected expiry are known to be affected, although they were not judged again. */
-const affectedParts = (it: Containment) =>
-  (it.scope?.expiry ? it.unjudged : it.affected)?.parts ?? 0
+/** The node itself holds the parts of a corrected expiry, and those of a device that has erred. */
+const isAutomatic = ({ scope }: Containment) => Boolean(scope?.expiry || scope?.device)
+
+/** The parts of an automatic containment count as affected, although they were not judged again. */
+const affectedParts = (it: Containment) => (isAutomatic(it) ? it.unjudged : it.affected)?.parts ?? 0
+
+/** What the parts of an automatic containment have in common. It is empty for other containments. */
+function useCause({ scope }: Containment) {
+  const text = useTexts(texts).containment
+  if (scope?.device) return text.device(scope.device, scope.model ?? '', scope.node)
+  return scope?.expiry ? text.expiry(scope.expiry) : ''
+}
 
 function ContainmentStatus({ of }: { of: Containment }) {
   const state = stateOf(of)
@@ -29,15 +38,15 @@ function ContainmentStatus({ of }: { of: Containment }) {
   return <Status tone={tone}>{useTexts(texts).containment.states[state]}</Status>
 }
 
-function Scope({ of: { scope } }: { of: Containment }) {
-  const { frames, containment } = useTexts(texts)
+function Scope({ of }: { of: Containment }) {
+  const { scope } = of
+  const { frames } = useTexts(texts)
+  const cause = useCause(of)
   const range = [scope?.from, scope?.to].map((at) => (at ? formatDateTime(at) : '…'))
   const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
     scope?.[name] ? [`${frames[name]} ${scope[name]}`] : [],
   )
-  return [scope?.expiry ? containment.expiry(scope.expiry) : range.join(' – '), ...limits].join(
-    ' · ',
-  )
+  return [cause || range.join(' – '), ...limits].join(' · ')
 }
 
 function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): void }) {
@@ -90,10 +99,9 @@ function Items({ of }: { of: Containment }) {
     CONTAINMENT_KIND_AFFECTED: text.affectedItem,
     CONTAINMENT_KIND_PENDING: text.pendingItem,
   }
+  const cause = useCause(of)
   const finding = ({ kind, why }: ContainmentItem) =>
-    of.scope?.expiry ? (
-      text.expiry(of.scope.expiry)
-    ) : (
+    cause || (
       <span className="versions-stamp">
         <b>{kinds[kind] ?? text.unjudgedItem}</b>
         <NodeText>{why}</NodeText>
@@ -191,10 +199,10 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
       <dl>
         {typeof of.examinedParts === 'number' && figure(text.examined, of.examinedParts)}
         {figure(text.affected, affectedParts(of))}
-        {!of.scope?.expiry && figure(text.unjudged, unjudged)}
+        {!isAutomatic(of) && figure(text.unjudged, unjudged)}
         {figure(text.heldImages, (of.affected?.heldFrames ?? 0) + (of.unjudged?.heldFrames ?? 0))}
       </dl>
-      {unjudged > 0 && !of.scope?.expiry && <p className="muted">{text.unjudgedHint}</p>}
+      {unjudged > 0 && !isAutomatic(of) && <p className="muted">{text.unjudgedHint}</p>}
       {pending > 0 && <Note tone="warning">{text.pending(pending)}</Note>}
       {anonymous > 0 && <Note tone="warning">{text.anonymous(anonymous)}</Note>}
       {of.awayNodes.length > 0 && <Note tone="warning">{text.away(of.awayNodes.join(', '))}</Note>}

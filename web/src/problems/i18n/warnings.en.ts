@@ -202,6 +202,10 @@ export const warnings = {
     'The node has not yet saved to which camera a product belongs. Check the database.',
   BINDING_CONFLICT: (p: Params) =>
     `The camera ${p.camera} has used ${p.recipe} since ${p.since}, although that product belongs to another camera. Check the parts that it has passed.`,
+  DEVICE_PARTS_HELD: (p: Params) =>
+    `The device ${p.device} computed the model ${p.model} wrongly, so the parts that it passed are on hold. Decide them in the review.`,
+  DEVICE_PARTS_NOT_HELD: (p: Params) =>
+    `The device ${p.device} computed the model ${p.model} wrongly, but the parts that it passed are not on hold yet. Check the node’s database.`,
   CONTAINMENT_JUDGING: (p: Params) =>
     `Some parts are refused until a containment has judged their images (${p.count}) again.`,
   CONTAINMENT_AWAITS_IMAGES: (p: Params) =>

@@ -167,6 +167,10 @@ export const warnings: typeof en = {
   BINDING_NOT_SAVED: '节点尚未保存产品与相机的绑定。请检查数据库。',
   BINDING_CONFLICT: (p) =>
     `相机 ${p.camera} 自 ${p.since} 起使用 ${p.recipe}，但该产品绑定的是另一台相机。请复查它放行的工件。`,
+  DEVICE_PARTS_HELD: (p) =>
+    `设备 ${p.device} 计算模型 ${p.model} 时出错，它放行的工件已被扣留。请在复判中处理这些工件。`,
+  DEVICE_PARTS_NOT_HELD: (p) =>
+    `设备 ${p.device} 计算模型 ${p.model} 时出错，但它放行的工件尚未被扣留。请检查节点的数据库。`,
   CONTAINMENT_JUDGING: (p) => `围堵重新判定完 ${p.count} 张图像之前，相关工件无法通过。`,
   CONTAINMENT_AWAITS_IMAGES: (p) =>
     `围堵从节点 ${p.node} 取得 ${p.count} 张图像之前，相关工件无法通过。请启动该节点，或扣留这些工件。`,

@@ -309,6 +309,8 @@ export const en = {
     examined: 'Examined parts',
     noneExamined: 'No part was inspected in this time, so nothing was examined.',
     expiry: (date: string) => `Passed with the expiry ${date}`,
+    device: (device: string, model: string, node?: string) =>
+      `Passed by ${device}${node ? ` of node ${node}` : ''} with the model ${model}`,
     affected: 'Affected parts',
     unjudged: 'Parts not judged again',
     heldImages: 'Images held',

@@ -279,6 +279,8 @@ export const zh: typeof en = {
     examined: '已检查的工件',
     noneExamined: '这段时间内没有检测过工件，因此未检查任何工件。',
     expiry: (date) => `按有效期 ${date} 通过`,
+    device: (device, model, node) =>
+      `由${node ? `节点 ${node} 的` : ''} ${device} 使用模型 ${model} 判定通过`,
     affected: '受影响的工件',
     unjudged: '未重新判定的工件',
     heldImages: '已扣留的图像',
