@@ -54,6 +54,9 @@ func (r *cardRun) measureNode(ctx context.Context, w *cardWorkload, c *CardColum
 		device = "simulated"
 	}
 	began := time.Now()
+	if !r.Quick {
+		config.startTimeout = 90 * time.Second // A node that cannot load its model must not use up the card's time.
+	}
 	n, err := work.startNode(ctx, config)
 	if err != nil {
 		return err

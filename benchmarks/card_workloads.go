@@ -1,6 +1,7 @@
 package benchmarks
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -203,7 +204,8 @@ func (w *cardWorkload) writeConstantModel() ([]inspection.Candidate, error) {
 	}
 	manifest, errManifest := fs.ReadFile(source, manifests[0])
 	constant, errConstant := constantNetwork(graph.Inputs[0], outputs)
-	if err := errors.Join(errManifest, errConstant); err != nil {
+	// A taught model's manifest also names the images that it was taught from.
+	if err := errors.Join(errManifest, errConstant, os.CopyFS(w.constantModels(), source)); err != nil {
 		return nil, err
 	}
 	files := map[string][]byte{
@@ -239,6 +241,7 @@ func (w *cardWorkload) useTiledFrames() error {
 	w.reference = w.sameInEveryTile(w.reference.found[0][0])
 	file := filepath.Join(w.recipes(), w.model+".yaml")
 	recipe, errRecipe := os.ReadFile(file)
+	recipe = bytes.Replace(recipe, []byte("image: {"), fmt.Appendf(nil, "image: {size: [%d, %d], ", size.X, size.Y), 1)
 	recipe = fmt.Appendf(recipe, "tiling: {size: %d, overlap: %d}\n", t.Width, t.Overlap)
 	return errors.Join(err, errRecipe, os.WriteFile(file, recipe, 0o600))
 }

@@ -111,8 +111,10 @@ output: {decoder: classifier, tensors: {scores: output}, activation: none}
 func constantNetwork(input onnx.Tensor, outputs []decode.Output) ([]byte, error) {
 	n := &network{}
 	n.Inputs = []onnx.Tensor{input}
-	// One pixel of each image, multiplied by zero, gives the outputs their batch axis.
-	pixel := n.op("Slice", nil, input.Name, n.ints(0, 0, 0), n.ints(1, 1, 1), n.ints(1, 2, 3))
+	// One pixel of each image, multiplied by zero, gives the outputs their batch axis. A node would take a Slice of the
+	// input itself for a crop of the image, so Gather comes first.
+	row := n.op("Gather", attributes{"axis": 2}, input.Name, n.ints(0))
+	pixel := n.op("Slice", nil, row, n.ints(0, 0, 0), n.ints(1, 1, 1), n.ints(1, 2, 3))
 	zeros := n.op("Mul", nil, n.op("Cast", attributes{"to": 1}, pixel), n.floats([]float32{0}))
 	for _, o := range outputs {
 		shape := []int{1}

@@ -1,6 +1,7 @@
 package benchmarks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type nodeConfig struct {
 	models    string
 	env       []string
 	overrides []string // settings, key=value
+	// startTimeout is how long the node may take to become ready. Zero means five minutes.
+	startTimeout time.Duration
 
 	profiles    string        // profiles is the directory for CPU profiles. If it is empty, profiling is off.
 	benchmarkID func() string // returns the ID of the running benchmark
@@ -81,7 +84,7 @@ func (n *nodeProcess) awaitReady(ctx context.Context) error {
 		return err
 	}
 	// The timeout is long because a node times each of its models before it becomes ready.
-	timeout := time.After(5 * time.Minute)
+	timeout := time.After(cmp.Or(n.config.startTimeout, 5*time.Minute))
 	for {
 		body, err := n.getQuickly(ctx, "/readyz")
 		if err == nil {

@@ -9,7 +9,7 @@
 #
 #   PACK_PYTHON=3.12   the version of the other machine's python3, which must have NumPy and OpenCV
 #   PACK_ARCH=90       keep only the kernels for this compute capability, after which the provider compresses far better
-#   CUDA_WHEELS=DIR    take the wheels of onnxruntime-gpu and mosec from this folder
+#   CUDA_WHEELS=DIR    take the wheel of onnxruntime-gpu from this folder
 set -euo pipefail
 mkdir -p "$2"
 pack=$(realpath "$2")
@@ -21,12 +21,15 @@ data=$(realpath -m "${INSPECTION_DATA:-../shared/data}")
 pack_wheels() {
   local capi=$pack/site/onnxruntime/capi library
   rm -rf "$pack/site"
-  project_python -m pip install --quiet --disable-pip-version-check --no-compile --no-deps --only-binary=:all: \
-    --python-version "${PACK_PYTHON:-3.12}" --platform manylinux_2_28_x86_64 --platform manylinux2014_x86_64 \
-    --target "$pack/site" ${CUDA_WHEELS:+--no-index --find-links "$CUDA_WHEELS"} \
-    "onnxruntime-gpu==$ASSAY_ONNXRUNTIME_VERSION" "mosec==$(<benchmarks/peers/mosec-version.txt)"
+  local install=(project_python -m pip install --quiet --disable-pip-version-check --no-compile --only-binary=:all:
+    --python-version "${PACK_PYTHON:-3.12}" --platform manylinux_2_28_x86_64 --platform manylinux2014_x86_64
+    --target "$pack/site")
+  "${install[@]}" "mosec==$(<benchmarks/peers/mosec-version.txt)"
+  "${install[@]}" --no-deps ${CUDA_WHEELS:+--no-index --find-links "$CUDA_WHEELS"} \
+    "onnxruntime-gpu==$ASSAY_ONNXRUNTIME_VERSION"
   rm -r "$capi"/libonnxruntime.so.* "$capi"/libonnxruntime_providers_tensorrt.so "$capi"/../{transformers,tools}
-  [ -z "${PACK_ARCH:-}" ] || project_python scripts/gpu/keep_kernels.py "$capi/libonnxruntime_providers_cuda.so" "$PACK_ARCH"
+  [ -z "${PACK_ARCH:-}" ] ||
+    project_python scripts/gpu/keep_kernels.py "$capi/libonnxruntime_providers_cuda.so" "$PACK_ARCH"
   for library in libonnxruntime_providers_{shared,cuda}.so; do
     mv "$capi/$library" "$pack/runtime/"
     ln -s "../../../runtime/$library" "$capi/"
