@@ -18,8 +18,10 @@ const (
 	// auditPause is the pause before the next passed frame is checked, as a multiple of the time that the last check
 	// took. It limits the checks to a twentieth of one core.
 	auditPause = 19
-	// maxKnownDefects is how many of a product's known defects are inspected when its recipe is prepared.
-	maxKnownDefects = 4
+	// When a recipe is prepared, its product's known defects are inspected until the CPU has found wantedDefects of them.
+	// The model may miss many, so at most maxKnownDefects are tried.
+	wantedDefects   = 3
+	maxKnownDefects = 16
 )
 
 // auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks run
@@ -110,10 +112,13 @@ func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
 	if e.knownDefects == nil || !slices.ContainsFunc(in.checkedModels(), (*loadedModel).LacksDefect) {
 		return
 	}
-	inspected := 0
+	tried, found := 0, 0
 	for frame := range e.knownDefects(ctx, in.recipe) {
-		e.audit(ctx, in, frame, inspection.PriorityBackground)
-		if inspected++; inspected == maxKnownDefects || ctx.Err() != nil {
+		tried++
+		if e.audit(ctx, in, frame, inspection.PriorityBackground) {
+			found++
+		}
+		if found == wantedDefects || tried == maxKnownDefects || ctx.Err() != nil {
 			return
 		}
 	}
@@ -121,7 +126,12 @@ func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
 
 // audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must keep
 // the instance loaded. A frame that cannot be inspected proves nothing, and is skipped.
-func (e *Engine) audit(ctx context.Context, in *instance, frame inspection.Frame, priority inspection.Priority) {
+func (e *Engine) audit(
+	ctx context.Context,
+	in *instance,
+	frame inspection.Frame,
+	priority inspection.Priority,
+) (showsDefect bool) {
 	view := e.auditView(in)
 	frame.Simulated = true // This keeps the frame out of the statistics for production.
 	job := inspection.Job{Frame: frame, Recipe: in.recipe, Model: in.ref, Priority: priority}
@@ -131,7 +141,7 @@ func (e *Engine) audit(ctx context.Context, in *instance, frame inspection.Frame
 		return err
 	}); err != nil {
 		e.log.Debug("a frame cannot be used to check the devices", "recipe", in.recipe.Name, "error", err)
-		return
+		return false
 	}
 	var called []float64
 	for _, d := range j.Defects {
@@ -140,8 +150,9 @@ func (e *Engine) audit(ctx context.Context, in *instance, frame inspection.Frame
 		}
 	}
 	for _, l := range view.checkedModels() {
-		l.audit.Compare(ctx, called)
+		showsDefect = l.audit.Compare(ctx, called) || showsDefect
 	}
+	return showsDefect
 }
 
 // auditView returns a view of the instance whose models run on the CPU, and keep their samples. The view counts as one

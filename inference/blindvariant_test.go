@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx/onnxtest"
@@ -70,7 +71,7 @@ variants: [{name: int8, file: int8.onnx}]
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg := inference.Config{Threads: 1, Planning: inference.device.Planning{Budget: time.Minute, Dir: c.plans}}
+			cfg := inference.Config{Threads: 1, Planning: device.Planning{Budget: time.Minute, Dir: c.plans}}
 			e, err := inference.New(cfg, newORT(t), repo, "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 			if err != nil {
 				t.Fatal(err)

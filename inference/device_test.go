@@ -233,7 +233,7 @@ func TestLostDeviceFailsOverAndReturns(t *testing.T) {
 // while an old session is open.
 func TestDeviceReturnsAtFirstAttemptAfterReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		gpu := newSimulatedGPU("webgpu:0")
+		gpu := &simulatedDevice{id: "webgpu:0", each: ms}
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}})
 		gpu.set(func() { gpu.poisoned = true })
 		if got := r.judge(150, 0); got != backend.CPU {
@@ -382,6 +382,7 @@ func TestTiledFrameSurvivesHang(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		time.AfterFunc(200*ms, func() { gpu.set(func() { gpu.hang = hang }) })
+		inspect(gpu.id) // The card has judged some of these tiles.
 		inspect(backend.CPU)
 		r.checkIdle(t)
 	})

@@ -124,7 +124,7 @@ func (s oneSize) BatchSizes() []int { return []int{s.size} }
 func startExecutor(t *testing.T, s backend.Session, workers int) (_ *batch.Batcher, _ batch.Model, stop func()) {
 	t.Helper()
 	config := batch.Config{Queue: 1024}
-	if s.Device() == backend.CPU {
+	if workers > 1 {
 		b, err := startBatcher(batch.CPUConfig{Workers: workers, Config: config})
 		mustSucceed(t, err)
 		return b.Batcher, s, b.Close

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -22,7 +23,7 @@ func TestRealModelIsProfiledAndRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("measures a real model")
 	}
-	config := inference.Config{Threads: 2, Planning: inference.device.Planning{Budget: 2 * time.Minute}}
+	config := inference.Config{Threads: 2, Planning: device.Planning{Budget: 2 * time.Minute}}
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	e, err := inference.New(config, newORT(t), quickModels(t), "node-a", log, prometheus.NewRegistry())
 	if err != nil {
@@ -87,7 +88,7 @@ func TestBrokenVariantFallsBackToDefaultGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log strings.Builder
-	e, err := inference.New(inference.Config{Threads: 1, Planning: inference.device.Planning{Budget: time.Second}},
+	e, err := inference.New(inference.Config{Threads: 1, Planning: device.Planning{Budget: time.Second}},
 		newORT(t), repo, "n", slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)

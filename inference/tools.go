@@ -420,15 +420,19 @@ func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
 	}
 }
 
-// device returns the ID of a device that ran one of the frame's models, preferring an accelerator to the CPU. It
-// returns "" if no model ran.
+// device returns Judgement.Device for the frame, which is "" if no model ran.
 func (f *toolFrame) device() (id string) {
+	accelerators := make([][]string, len(f.in.models))
 	for _, g := range f.groups {
-		if g.dispatcher != nil && f.notLocated == nil && (id == "" || id == backend.CPU) {
-			id = g.dispatcher.Device()
+		if g.dispatcher == nil || f.notLocated != nil {
+			continue
+		}
+		id = backend.CPU
+		if i, ran := slices.Index(f.in.models, g.model), g.dispatcher.Device(); ran != backend.CPU {
+			accelerators[i] = append(accelerators[i], ran)
 		}
 	}
-	return id
+	return cmp.Or(inspection.JoinDevices(f.in.ref.Members(), accelerators), id)
 }
 
 // variants returns the name of the graph that ran for each of the recipe's models, or "" if no model ran.

@@ -110,7 +110,7 @@ func (t capturingTask) Read(outs []decode.Output, at int, start, end time.Time) 
 // Compare checks the model's unproven accelerators on the frame's samples. The argument `called` lists the scores of the
 // defects that the recipe has called in the frame. A sample with such a detection proves each accelerator that reproduces
 // it, also those that get the model later. An accelerator that disagrees loses the model.
-func (a *Audit) Compare(ctx context.Context, called []float64) {
+func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool) {
 	m := a.model
 	p := m.pool
 	p.loading.Lock()
@@ -145,6 +145,7 @@ func (a *Audit) Compare(ctx context.Context, called []float64) {
 	if lostOne {
 		p.place(p.running, m)
 	}
+	return len(defects) > 0
 }
 
 // audit checks a replica on some samples. Defects go through all of its lanes, and other samples through one.

@@ -16,11 +16,10 @@ import (
 // Dispatcher sends all tiles or regions of one frame to the same copy of a model. If that copy is on an accelerator and
 // fails, the work fails over to the CPU. If OpenVINO fails on the CPU, the work fails over to ONNX Runtime.
 type Dispatcher struct {
-	model      *Model
-	replica    replica
-	failedOver atomic.Bool
-	// unprovenAnswer is true if an accelerator that has not yet reproduced a defect has answered for a sample.
-	unprovenAnswer atomic.Bool
+	model       *Model
+	replica     replica
+	failedOver  atomic.Bool
+	accelerated atomic.Bool // accelerated is true if an accelerator has answered for a sample.
 }
 
 // Dispatch chooses the device that will run the model for a frame. The argument `following` describes the frame's
@@ -89,13 +88,13 @@ func (t *Dispatcher) LatestAdmission(opts batch.Options) (time.Time, bool) {
 // FailedOver reports whether any of the frame's samples ran elsewhere than planned.
 func (t *Dispatcher) FailedOver() bool { return t.failedOver.Load() }
 
-// Device returns the ID of the device that finished the frame. An accelerator that is not yet proven is named even if it
-// judged only some tiles, so that the part can be found if that accelerator turns out to be wrong.
+// Device returns the ID of the accelerator that has judged any of the frame's samples, and otherwise that of the CPU. An
+// accelerator that failed half way is named too, so that the part can be found if its answers turn out to be wrong.
 func (t *Dispatcher) Device() string {
-	if t.failedOver.Load() && !t.unprovenAnswer.Load() {
-		return backend.CPU
+	if t.accelerated.Load() {
+		return t.replica.state().device.ID
 	}
-	return t.replica.state().device.ID
+	return backend.CPU
 }
 
 // Variant returns the name of the graph that finished the frame.

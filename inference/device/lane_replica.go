@@ -164,8 +164,8 @@ func (r *laneReplica) runOrFailOver(
 		onDevice, cancel := cancelledWith(ctx, r.live)
 		wasRead, err := t.runStaged(onDevice, r, opts, task, slots)
 		cancel()
-		if wasRead && !r.proven.Load() {
-			t.unprovenAnswer.Store(true)
+		if wasRead {
+			t.accelerated.Store(true)
 		}
 		refused := errors.Is(err, inspection.ErrDeadline) || errors.Is(err, inspection.ErrOverloaded)
 		if wasRead || refused || ctx.Err() != nil {

@@ -37,8 +37,7 @@ func (p *Pool) verificationOf(ctx context.Context, m *Model, variant string) (v 
 	return v, err
 }
 
-// casesOnCPU runs samples through a variant on the CPU, and returns them as cases. The last case is noise, so that
-// neighbouring slots never hold the same sample.
+// casesOnCPU runs samples through a variant on the CPU, and returns them as cases. The last case is noise.
 func (p *Pool) casesOnCPU(
 	ctx context.Context,
 	m *Model,
@@ -106,6 +105,9 @@ func (r *laneReplica) verify(l *lane, v verification) error {
 		if l.Size() > 1 {
 			at := max(slices.IndexFunc(source.cases, func(c golden.Case) bool { return c.ShowsDefect }), 0)
 			defect, other := source.cases[at], source.cases[(at+len(source.cases)-1)%len(source.cases)]
+			if len(source.cases) == 1 {
+				other = golden.Filler(r.specs)
+			}
 			batches = append(batches, []golden.Case{defect, other}, []golden.Case{other, defect})
 		}
 		var found mismatches

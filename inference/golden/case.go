@@ -25,6 +25,15 @@ type Case struct {
 // Check describes each way in which a batch's outputs for the sample with the index `at` are wrong.
 func (c Case) Check(outs []decode.Output, at int) []string { return c.compare(outs, at) }
 
+// Filler returns a black sample whose outputs are not checked. It stands beside a case that has no other neighbour.
+func Filler(specs []imaging.Spec) Case {
+	var inputs [][]byte
+	for _, spec := range specs {
+		inputs = append(inputs, make([]byte, spec.SampleBytes()))
+	}
+	return Case{Sample: SampleOf(specs, inputs), compare: func([]decode.Output, int) []string { return nil }}
+}
+
 // Cases returns the golden set that a variant must reproduce. The error wraps inspection.ErrInvalid.
 func Cases(
 	m *models.Model,
