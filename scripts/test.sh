@@ -30,9 +30,9 @@ smoke_tests=(
 # CI has the packages on the path of a frame, and leaves the others to `make check-all`.
 concurrent_in_ci=(
   ./internal/server ./internal/line/arming ./clients/go/camera/... ./cluster/... ./internal/pipeline
-  ./inspection/syncutil ./proto/shm
+  ./inspection/syncutil ./proto/shm ./inference/batch
 )
-partly_concurrent_in_ci=(./inference ./internal/store/... ./internal/server/*/)
+partly_concurrent_in_ci=(./inference ./inference/device ./internal/store/... ./internal/server/*/)
 concurrent_others=(
   ./internal/report/delivery ./internal/capture/agent ./internal/capture/files ./internal/line/hermes/bridge
   ./internal/loadgen

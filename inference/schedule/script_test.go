@@ -22,11 +22,12 @@ const scriptDivider = "----\n"
 // TestScripts plays each file of testdata, and compares the queue's decisions with those below the file's divider.
 // A script has comments and these lines:
 //
-//	device executors=2 max_delay=5ms
+//	device executors=2 max_delay=5ms lanes=3
 //	model NAME 1=20ms 4=70ms
 //	at 10ms NAME model=NAME count=3 every=5ms budget=100ms line=a priority=bulk
 //
-// A model lists the run time of each batch size. The last line sends the samples NAME1 to NAME3.
+// A device with lanes has one executor, whose runs also have a part that overlaps: with three lanes, that part takes twice
+// the time on the curve. A model lists the run time of each batch size. The last line sends the samples NAME1 to NAME3.
 func TestScripts(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.txt")
 	if len(files) == 0 {
@@ -59,6 +60,7 @@ type script struct {
 	t        *testing.T
 	queue    *Queue[string, string]
 	curves   map[string]Curve
+	lanes    int
 	arrivals []*scriptSample
 	start    time.Time
 	now      time.Time
@@ -91,6 +93,7 @@ func parseScript(t *testing.T, text string) *script {
 		switch words[0] {
 		case "device":
 			config := Config{Executors: s.number(args["executors"]), Depth: 64, MaxDelay: s.duration(args["max_delay"])}
+			s.lanes = s.number(args["lanes"])
 			s.queue, err = New[string, string](config, s.start)
 		case "model":
 			err = s.addModel(words[1], words[2:])
@@ -127,6 +130,8 @@ func (s *script) addModel(name string, points []string) error {
 	for _, point := range points {
 		size, took, _ := strings.Cut(point, "=")
 		p := Point{Size: s.number(size), Expected: s.duration(took), P99: s.duration(took)}
+		p.Lanes = s.lanes
+		p.Speedup = float64(s.lanes)
 		s.curves[name] = append(s.curves[name], p)
 	}
 	return s.queue.SetCurve(name, s.curves[name], s.start)
@@ -185,7 +190,7 @@ func (s *script) finishRuns() {
 		if r.end.After(s.now) {
 			return false
 		}
-		s.queue.Observe(r.batch[0].Session, r.size, r.end.Sub(r.start), s.now)
+		s.queue.ObserveLane(r.batch[0].Session, r.size, r.end.Sub(r.start), 1, s.now)
 		for _, sample := range r.batch {
 			if !sample.Deadline.IsZero() && s.now.After(sample.Deadline) {
 				s.logf("%s is late", sample.Value)
@@ -196,7 +201,7 @@ func (s *script) finishRuns() {
 }
 
 func (s *script) startRuns() {
-	for executor := range s.queue.config.Executors {
+	for executor := range max(s.queue.config.Executors, s.lanes) {
 		if !slices.ContainsFunc(s.running, func(r scriptRun) bool { return r.executor == executor }) {
 			s.decide(executor)
 		}
@@ -205,7 +210,7 @@ func (s *script) startRuns() {
 
 // decide asks the queue for an executor's next batch, and starts that batch.
 func (s *script) decide(executor int) {
-	d := s.queue.Next(executor, s.now)
+	d := s.queue.Next(executor%s.queue.config.Executors, s.now)
 	if len(d.Dropped) > 0 {
 		s.logf("dropped: %s", scriptNames(d.Dropped))
 	}
@@ -218,8 +223,18 @@ func (s *script) decide(executor int) {
 	curve := s.curves[d.Batch[0].Session]
 	p := curve[slices.IndexFunc(curve, func(p Point) bool { return p.Size == d.Size })]
 	r := scriptRun{executor: executor, batch: d.Batch, size: d.Size, start: s.now, end: s.now.Add(p.Expected)}
+	unit := "executor"
+	if s.lanes > 1 {
+		unit = "lane"
+		r.end = s.now.Add(p.alone(p.Expected))
+		for _, other := range s.running {
+			if behind := other.end.Add(p.Expected); behind.After(r.end) {
+				r.end = behind
+			}
+		}
+	}
 	s.running = append(s.running, r)
-	s.logf("executor %d runs a batch of %d: %s", executor, d.Size, scriptNames(d.Batch))
+	s.logf("%s %d runs a batch of %d: %s", unit, executor, d.Size, scriptNames(d.Batch))
 }
 
 func scriptNames(samples []*scriptSample) string {
