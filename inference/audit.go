@@ -18,10 +18,6 @@ const (
 	// auditPause is the pause before the next passed frame is checked, as a multiple of the time that the last check
 	// took. It limits the checks to a twentieth of one core.
 	auditPause = 19
-	// When a recipe is prepared, its product's known defects are inspected until the CPU has found wantedDefects of them.
-	// The model may miss many, so at most maxKnownDefects are tried.
-	wantedDefects   = 3
-	maxKnownDefects = 16
 )
 
 // auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks run
@@ -104,24 +100,6 @@ func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
 		defer end()
 		e.audit(e.running, in, job.Frame, inspection.PriorityBulk)
 	})
-}
-
-// auditKnownDefects inspects the product's known defects on the CPU, if a model lacks a defect to test accelerators on.
-// The accelerators that run the model, or get it later, must reproduce what the CPU finds.
-func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
-	if e.knownDefects == nil || !slices.ContainsFunc(in.checkedModels(), (*loadedModel).LacksDefect) {
-		return
-	}
-	tried, found := 0, 0
-	for frame := range e.knownDefects(ctx, in.recipe) {
-		tried++
-		if e.audit(ctx, in, frame, inspection.PriorityBackground) {
-			found++
-		}
-		if found == wantedDefects || tried == maxKnownDefects || ctx.Err() != nil {
-			return
-		}
-	}
 }
 
 // audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must keep

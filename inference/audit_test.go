@@ -97,12 +97,30 @@ func TestPartsFromBeforeARestartBecomeSuspect(t *testing.T) {
 	})
 }
 
+func TestDefectThatIsLabelledLaterTestsTheDevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cpu := newSimulatedCPU(20 * ms)
+		c := rigConfig{cpu: cpu, listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, knownDefects: []byte{9}}
+		r := loadedDeviceRig(t, c)
+		before := cpu.runs
+		time.Sleep(3*knownDefectsPeriod + time.Second)
+		cpu.set(func() {
+			if cpu.runs != before {
+				t.Errorf("the CPU has inspected a known image again, in %d runs", cpu.runs-before)
+			}
+		})
+		r.knownDefects.Store(&[]byte{9, badPart})
+		time.Sleep(knownDefectsPeriod)
+		r.wantVerdict(badPart, "FAIL on cpu")
+		r.wantDisagreement(true)
+	})
+}
+
 func TestSecondProductTestsTheDeviceOnItsOwnDefects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		known := []byte{goodPart}
-		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, knownDefects: known})
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest})
 		r.wantVerdict(goodPart, "PASS on cuda:0")
-		known[0] = badPart
+		r.knownDefects.Store(&[]byte{badPart})
 		r.recipe = goldenRecipe()
 		r.recipe.Name = "second"
 		r.recipe.Digest = "second"

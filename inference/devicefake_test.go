@@ -235,11 +235,12 @@ func (b *echoBatch) Run() ([]decode.Output, error) {
 // deviceRig is an engine on simulated devices.
 type deviceRig struct {
 	*Engine
-	t        *testing.T
-	registry *prometheus.Registry
-	recipe   *inspection.Recipe
-	model    inspection.ModelRef
-	reported atomic.Pointer[inspection.Disagreement]
+	t            *testing.T
+	registry     *prometheus.Registry
+	recipe       *inspection.Recipe
+	model        inspection.ModelRef
+	knownDefects atomic.Pointer[[]byte]
+	reported     atomic.Pointer[inspection.Disagreement]
 }
 
 // rigConfig describes a deviceRig.
@@ -285,9 +286,10 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 	config.OnDisagreement = func(d inspection.Disagreement) {
 		r.reported.Store(&d)
 	}
+	r.knownDefects.Store(&c.knownDefects)
 	config.KnownDefects = func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame] {
 		return func(yield func(inspection.Frame) bool) {
-			for _, value := range c.knownDefects {
+			for _, value := range *r.knownDefects.Load() {
 				if !yield(r.job(value, 8, 0).Frame) {
 					return
 				}

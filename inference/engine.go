@@ -79,6 +79,7 @@ type Engine struct {
 	frameImages  imagePool
 
 	knownDefects func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame]
+	following    sync.WaitGroup // following waits for followKnownDefects.
 	auditor      auditor
 	running      context.Context // cancelled by Close
 	stop         context.CancelFunc
@@ -167,6 +168,9 @@ func New(
 		return nil, err
 	}
 	e.running, e.stop = context.WithCancel(context.Background())
+	if e.knownDefects != nil && e.devices.HasAccelerator() {
+		e.following.Go(e.followKnownDefects)
+	}
 	return e, nil
 }
 
@@ -318,6 +322,7 @@ func (e *Engine) Close() error {
 	e.mu.Unlock()
 	e.devices.Stop()
 	e.auditor.running.Wait()
+	e.following.Wait()
 	e.mu.Lock()
 	instances := e.instances
 	e.instances = map[instanceKey]*instance{}

@@ -32,6 +32,7 @@ type instance struct {
 	// usesReference is true if the recipe needs a template image to judge a frame.
 	usesReference bool
 	objectLoads   *objectLoads
+	triedDefects  triedImages
 	// viewOf is set if this instance only borrows a model of another instance, which then counts its jobs.
 	viewOf *instance
 

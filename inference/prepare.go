@@ -104,6 +104,7 @@ func (e *Engine) prepareSources(
 		pins:          1,
 		templateUsers: new(1),
 		objectLoads:   &objectLoads{},
+		triedDefects:  triedImages{},
 	}
 	err := e.loadInstance(ctx, in, sources)
 	if err == nil {
@@ -199,6 +200,7 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 		in.pins = 1
 		in.jobs = 0
 		in.objectLoads = &objectLoads{}
+		in.triedDefects = triedImages{}
 		*in.templateUsers++
 		for _, l := range in.models {
 			l.refs++

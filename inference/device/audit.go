@@ -23,7 +23,7 @@ const (
 )
 
 // LacksDefect reports whether the node has an accelerator, but no defect of this model to test it on.
-func (m *Model) LacksDefect() bool { return !m.hasDefect.Load() && len(m.pool.usable()) > 0 }
+func (m *Model) LacksDefect() bool { return !m.hasDefect.Load() && m.pool.HasAccelerator() }
 
 // IsUnproven reports whether an accelerator runs the model that has not yet reproduced one of its defects.
 func (m *Model) IsUnproven() bool {

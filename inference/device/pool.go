@@ -175,6 +175,9 @@ func (p *Pool) usable() []*accelerator {
 	return slices.DeleteFunc(slices.Clone(p.accelerators), func(d *accelerator) bool { return d.queue == nil })
 }
 
+// HasAccelerator reports whether any accelerator was usable at the start.
+func (p *Pool) HasAccelerator() bool { return len(p.usable()) > 0 }
+
 // CPU returns the batcher of the inference workers.
 func (p *Pool) CPU() *batch.CPU { return p.cpu.workers }
 

@@ -101,7 +101,10 @@ func (r *laneReplica) verify(l *lane, v verification) error {
 		if len(source.cases) == 0 {
 			continue
 		}
-		batches := slices.Collect(slices.Chunk(source.cases, l.Size()))
+		var batches [][]golden.Case
+		if l.Size() == 1 || len(source.cases) > 2 { // Otherwise the two batches below hold all cases.
+			batches = slices.Collect(slices.Chunk(source.cases, l.Size()))
+		}
 		if l.Size() > 1 {
 			at := max(slices.IndexFunc(source.cases, func(c golden.Case) bool { return c.ShowsDefect }), 0)
 			defect, other := source.cases[at], source.cases[(at+len(source.cases)-1)%len(source.cases)]
