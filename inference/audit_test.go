@@ -40,7 +40,8 @@ func (r *deviceRig) wantDisagreement(reported bool) {
 	if got := strings.Join(r.Models()[0].Fallbacks, "\n"); !strings.Contains(got, "cuda:0: it disagrees with the CPU") {
 		r.t.Errorf("got the warnings %q, want the disagreement", got)
 	}
-	if got := r.reported.Load(); (got != nil) != reported || reported && (got.Device != "cuda:0" || got.Model != r.model) {
+	if got := r.reported.Load(); (got != nil) != reported ||
+		reported && (got.Device != "cuda:0" || got.Model != r.model) {
 		r.t.Errorf("got the report %+v, want one: %v", got, reported)
 	}
 }
@@ -100,7 +101,12 @@ func TestPartsFromBeforeARestartBecomeSuspect(t *testing.T) {
 func TestDefectThatIsLabelledLaterTestsTheDevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cpu := newSimulatedCPU(20 * ms)
-		c := rigConfig{cpu: cpu, listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest, knownDefects: []byte{9}}
+		c := rigConfig{
+			cpu:          cpu,
+			listed:       []*simulatedDevice{blindGPU()},
+			manifest:     echoManifest,
+			knownDefects: []byte{9},
+		}
 		r := loadedDeviceRig(t, c)
 		before := cpu.runs
 		time.Sleep(3*knownDefectsPeriod + time.Second)

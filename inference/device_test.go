@@ -134,7 +134,8 @@ func TestDevicesShareFrames(t *testing.T) {
 				listed := []*simulatedDevice{newSimulatedGPU("cuda:0"), newSimulatedGPU("cuda:1"), cpu}
 				r := loadedDeviceRig(t, rigConfig{cpu: cpu, listed: listed})
 				got := r.stream(frames, poisson(320), budget)
-				if got[""] > frames/50 || got["cuda:0"] < frames/4 || got["cuda:1"] < frames/4 || got[backend.CPU] < frames/10 {
+				if got[""] > frames/50 || got["cuda:0"] < frames/4 || got["cuda:1"] < frames/4 ||
+					got[backend.CPU] < frames/10 {
 					t.Errorf("frames by device: %v, want them shared and in time", got)
 				}
 				if counted := r.metric("assay_device_samples_total", "cuda:1"); counted < float64(got["cuda:1"]) {

@@ -156,7 +156,9 @@ func (s *echoSession) Lease(size int) (backend.Batch, error) {
 // firstPixel returns the value from which the model derives a sample's score.
 func (b *echoBatch) firstPixel(at int) byte {
 	if b.session.takesFloats {
-		return byte(math.Round(255 * float64(math.Float32frombits(binary.NativeEndian.Uint32(b.input[4*at*echoSampleBytes:])))))
+		return byte(
+			math.Round(255 * float64(math.Float32frombits(binary.NativeEndian.Uint32(b.input[4*at*echoSampleBytes:])))),
+		)
 	}
 	return b.input[at*echoSampleBytes]
 }

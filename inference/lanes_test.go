@@ -32,7 +32,11 @@ func TestLanesKeepACardBusyWithBatchesOfOne(t *testing.T) {
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: withSizes("[1]") + echoGolden})
 		want := []plan.Setting{{Variant: models.DefaultVariant, Threads: 1, Callers: 3, Batch: 1}}
 		if got := profileOf(t, r.Engine, false).Plan.Choice.Lanes; !slices.Equal(got, want) || gpu.sessions != 3 {
-			t.Errorf("got %+v in %d sessions, want three lanes of one sample, because nothing else pays", got, gpu.sessions)
+			t.Errorf(
+				"got %+v in %d sessions, want three lanes of one sample, because nothing else pays",
+				got,
+				gpu.sessions,
+			)
 		}
 		start := time.Now()
 		r.stream(500, every(0), 0)

@@ -71,7 +71,12 @@ func (d *sharedDevice) judge(l *simulatedLine, account string) bool {
 	return err == nil && !time.Now().After(job.Deadline)
 }
 
-func (d *sharedDevice) judgeRegions(ctx context.Context, session backend.Session, opts batch.Options, regions int) error {
+func (d *sharedDevice) judgeRegions(
+	ctx context.Context,
+	session backend.Session,
+	opts batch.Options,
+	regions int,
+) error {
 	first := opts.OfFrame()
 	first.Following = regions - 1
 	if err := d.slots.Acquire(

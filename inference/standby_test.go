@@ -119,7 +119,9 @@ func withOptimisedModel(
 }
 
 func processor(openVINO, bfloat16 bool) device.Selection {
-	return device.Selection{CPU: inspection.Device{ID: backend.CPU, Provider: backend.CPU, OpenVINO: openVINO, BFloat16: bfloat16}}
+	return device.Selection{
+		CPU: inspection.Device{ID: backend.CPU, Provider: backend.CPU, OpenVINO: openVINO, BFloat16: bfloat16},
+	}
 }
 
 func wantVariant(t *testing.T, judge func() (inspection.Judgement, error), variant string) {
@@ -216,7 +218,8 @@ func TestListingOpenVINOsCPUAddsNoDevice(t *testing.T) {
 			withOptimisedModel(t, &twoRuntimes{refuses: refuses}, goldenModels(t), devices, "",
 				func(e *Engine, judge func() (inspection.Judgement, error)) {
 					wantVariant(t, judge, want)
-					if got := e.Models()[0].Devices; len(e.Devices()) != 1 || !slices.Equal(got, []string{backend.CPU}) {
+					if got := e.Models()[0].Devices; len(e.Devices()) != 1 ||
+						!slices.Equal(got, []string{backend.CPU}) {
 						t.Errorf("the model runs on %q of %+v, want only the CPU", got, e.Devices())
 					}
 				})

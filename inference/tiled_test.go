@@ -334,8 +334,11 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.tileSlots.Acquire(t.Context(), batch.Options{Priority: j.Priority}, nil))
-	f := newTiledFrame(newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference),
-		batch.Options{}, g)
+	f := newTiledFrame(
+		newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference),
+		batch.Options{},
+		g,
+	)
 	return f
 }
 

@@ -48,7 +48,8 @@ func TestEachModelHasItsSeriesWhileItIsLoaded(t *testing.T) {
 			mustSucceed(t, err)
 		}
 		u := e.Usage()
-		if u.Frames != 2 || u.ProductionFrames != 1 || u.Samples != 8 || u.Busy[backend.CPU]-before.Busy[backend.CPU] != 60*ms {
+		if u.Frames != 2 || u.ProductionFrames != 1 || u.Samples != 8 ||
+			u.Busy[backend.CPU]-before.Busy[backend.CPU] != 60*ms {
 			t.Errorf("got %+v, want 2 frames, 1 of them in production, 8 samples and 60 ms", u)
 		}
 		want := map[string]string{

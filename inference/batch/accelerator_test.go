@@ -95,7 +95,11 @@ func TestLaneRunsItsNextBatchWhileOneIsRead(t *testing.T) {
 		time.Sleep(50 * ms)
 		s.mu.Lock()
 		if len(s.ran) != LaneLeases || s.leased != LaneLeases {
-			t.Errorf("%d batches have run in %d sets of tensors, want the third to wait for a set", len(s.ran), s.leased)
+			t.Errorf(
+				"%d batches have run in %d sets of tensors, want the third to wait for a set",
+				len(s.ran),
+				s.leased,
+			)
 		}
 		s.mu.Unlock()
 		callers.Wait()

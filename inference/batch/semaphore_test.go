@@ -40,4 +40,3 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 		}
 	})
 }
-

@@ -114,7 +114,10 @@ func TestDescriptionReportsDrift(t *testing.T) {
 		defer m.Close()
 		frames := func(n int) {
 			for range n {
-				mustSucceed(t, m.Dispatch(batch.Options{}, batch.Reservation{}).Do(t.Context(), batch.Options{}, noTask{}))
+				mustSucceed(
+					t,
+					m.Dispatch(batch.Options{}, batch.Reservation{}).Do(t.Context(), batch.Options{}, noTask{}),
+				)
 				time.Sleep(2 * ms) // Keep the pause short, because drift detection ignores runs on an idle node.
 			}
 		}

@@ -45,7 +45,13 @@ func (l *editorThreads) lineIsRunning() bool {
 }
 
 // run is Dispatcher.Do for a trial's sample whose model runs on the CPU.
-func (l *editorThreads) run(ctx context.Context, t *Dispatcher, r *cpuReplica, opts batch.Options, task batch.Task) error {
+func (l *editorThreads) run(
+	ctx context.Context,
+	t *Dispatcher,
+	r *cpuReplica,
+	opts batch.Options,
+	task batch.Task,
+) error {
 	defer task.Release()
 	select {
 	case l.runs <- struct{}{}:

@@ -56,7 +56,11 @@ func (p *Pool) newLaneBuilder(ctx context.Context, m *Model, d *accelerator, var
 	r.proven.Store(cases.showDefect())
 	b := &laneBuilder{laneReplica: r, cases: cases}
 	sizes := b.sizes()
-	b.space = plan.LaneSpace{Variant: variant, Sizes: sizes, Vouched: min(len(sizes), len(m.Source.Manifest.BatchSizes))}
+	b.space = plan.LaneSpace{
+		Variant: variant,
+		Sizes:   sizes,
+		Vouched: min(len(sizes), len(m.Source.Manifest.BatchSizes)),
+	}
 	return b, nil
 }
 

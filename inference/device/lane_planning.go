@@ -64,7 +64,10 @@ func (p *Pool) openLanes(
 		return nil, refused.err
 	}
 	if cached, ok := p.cachedPlan(m, key, false); ok && !remeasure {
-		at := slices.IndexFunc(builders, func(b *laneBuilder) bool { return b.graph == cached.Choice.Throughput.Variant })
+		at := slices.IndexFunc(
+			builders,
+			func(b *laneBuilder) bool { return b.graph == cached.Choice.Throughput.Variant },
+		)
 		if at >= 0 {
 			b := builders[at]
 			r, err := b.finish(&cached, cached.Refused, plan.OpenLanes(ctx, cached.Choice.Lanes, b))

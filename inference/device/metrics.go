@@ -51,8 +51,12 @@ var (
 		[]string{"device", "line"},
 		nil,
 	)
-	deviceMemoryDesc = prometheus.NewDesc("assay_device_memory_bytes",
-		"Memory of an accelerator that the node's models use. It is an estimate, except on CUDA.", []string{"device"}, nil)
+	deviceMemoryDesc = prometheus.NewDesc(
+		"assay_device_memory_bytes",
+		"Memory of an accelerator that the node's models use. It is an estimate, except on CUDA.",
+		[]string{"device"},
+		nil,
+	)
 	deviceFallbackDesc = prometheus.NewDesc("assay_model_device_fallback",
 		"1 for each device that a loaded model should use and cannot.", []string{"model", "version", "device"}, nil)
 )

@@ -88,7 +88,8 @@ func (p *Pool) distrust(m *Model, d *accelerator, wrong *golden.MismatchError) {
 	}
 	t := trust{Driver: p.driverOf(d), Reason: wrong.Summary(), At: time.Now().UTC()}
 	p.writeTrust(m, d, t)
-	m.logOn(&d.device).Error("the device disagrees with the CPU; the parts that it passed are suspect", "reason", t.Reason)
+	m.logOn(&d.device).
+		Error("the device disagrees with the CPU; the parts that it passed are suspect", "reason", t.Reason)
 	p.report(m, d, t)
 }
 

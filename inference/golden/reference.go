@@ -40,7 +40,12 @@ func NewReference(m models.Manifest, d decode.Decoder, selects bool) Reference {
 	if selects {
 		floor = max(floor, selectionFloor)
 	}
-	return Reference{decoder: d, selects: selects, bestOnly: m.Task == models.TaskAnomaly, clearScore: floor + scoreTolerance}
+	return Reference{
+		decoder:    d,
+		selects:    selects,
+		bestOnly:   m.Task == models.TaskAnomaly,
+		clearScore: floor + scoreTolerance,
+	}
 }
 
 // IsClear reports whether a device must reproduce a detection with this score.
@@ -69,11 +74,21 @@ func (r Reference) Case(name string, s Sample, want []decode.Output, size int) C
 			return append(mismatches, fmt.Sprintf("%s: %v", name, err))
 		}
 		if c, ok := r.firstMissing(answer, got); ok {
-			text := fmt.Sprintf("%s: the CPU finds %s with a score of %.2f, and the device does not", name, c.Class, c.Score)
+			text := fmt.Sprintf(
+				"%s: the CPU finds %s with a score of %.2f, and the device does not",
+				name,
+				c.Class,
+				c.Score,
+			)
 			mismatches = slices.Insert(mismatches, 0, text)
 		}
 		if c, ok := r.firstMissing(got, answer); ok {
-			text := fmt.Sprintf("%s: the device finds %s with a score of %.2f, and the CPU does not", name, c.Class, c.Score)
+			text := fmt.Sprintf(
+				"%s: the device finds %s with a score of %.2f, and the CPU does not",
+				name,
+				c.Class,
+				c.Score,
+			)
 			mismatches = append(mismatches, text)
 		}
 		return mismatches
