@@ -44,17 +44,9 @@ func (c CardConfig) mosecCardSettings(w *cardWorkload) []string {
 	}
 }
 
-// measureMosec tries each setting briefly, and measures the fastest. If `settings` is empty, it tries the usual ones.
-// It returns a list with only the fastest setting.
-func (r *cardRun) measureMosec(
-	ctx context.Context,
-	w *cardWorkload,
-	c *CardColumn,
-	settings []string,
-) (fastest []string, err error) {
-	if len(settings) == 0 {
-		settings = r.mosecCardSettings(w)
-	}
+// measureMosec tries each setting briefly, and measures the fastest.
+func (r *cardRun) measureMosec(ctx context.Context, w *cardWorkload, c *CardColumn) (err error) {
+	settings := r.mosecCardSettings(w)
 	if !slices.Contains(settings, loneSetting) {
 		settings = append(slices.Clone(settings), loneSetting)
 	}
@@ -83,12 +75,12 @@ func (r *cardRun) measureMosec(
 		}
 	}
 	if best == nil {
-		return nil, errors.Join(err, errors.New("no setting works"))
+		return errors.Join(err, errors.New("no setting works"))
 	}
 	c.Setting = best.setting
 	err = errors.Join(err, r.saturate(ctx, best.server, "", r.Unit, c))
 	c.CardMemory = r.queryCard(ctx, "memory.used") - r.idleMemory
-	return []string{best.setting}, err
+	return err
 }
 
 // mosecTrial is a mosec server with one setting. Its column holds the figures of a short run.
@@ -101,14 +93,9 @@ type mosecTrial struct {
 
 // startTrials starts a server for each setting, and leaves the servers suspended.
 func (r *cardRun) startTrials(ctx context.Context, w *cardWorkload, name string, settings []string) []*mosecTrial {
-	graph := ""
 	env := " PROVIDER=" + r.Provider + " WAIT_MS=5 TILES="
 	for _, tile := range w.tiles {
 		env += fmt.Sprintf("%d,%d;", tile.Min.X, tile.Min.Y)
-	}
-	if name == float16Mosec {
-		graph = float16Graph
-		env += " NHWC=1"
 	}
 	trials := make([]*mosecTrial, len(settings))
 	var work sync.WaitGroup
@@ -117,7 +104,7 @@ func (r *cardRun) startTrials(ctx context.Context, w *cardWorkload, name string,
 		t.Name = w.name + "-" + name
 		trials[i] = t
 		work.Go(func() {
-			s, err := launchMosec(ctx, w.peerWorkload, "mosec_card_server.py", graph, env+" "+setting)
+			s, err := launchMosec(ctx, w.peerWorkload, "mosec_card_server.py", "", env+" "+setting)
 			if err != nil {
 				t.err = err
 				return

@@ -5,27 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/assay-vision/assay/internal/loadgen"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-)
-
-const (
-	// cardLoad is the rate of the deadline case, as a fraction of the node's highest rate.
-	cardLoad = 0.7
-	// secondModel is the name of the model that a node loads while it judges frames, and of that model's recipe.
-	secondModel = "second"
 )
 
 // cardNodeSettings returns the settings in which every node of the benchmark differs from the defaults.
 func (c CardConfig) cardNodeSettings() []string {
-	// A shorter profile keeps the run short, because the benchmark starts 14 nodes.
-	settings := []string{"models.providers=[" + c.Provider + "]", "inference.measure=1s", "recipes.scan_every=200ms"}
+	// A shorter profile keeps the run short, because the benchmark starts ten nodes.
+	settings := []string{"models.providers=[" + c.Provider + "]", "inference.measure=1s"}
 	if c.Quick {
 		settings = append(settings,
 			"inference.measure=100ms", "models.allow_software_adapters=true", "models.run_timeout=10m")
@@ -43,11 +32,7 @@ func (r *cardRun) measureNode(ctx context.Context, w *cardWorkload, c *CardColum
 	}
 	work := w.peerWorkload
 	device := r.Provider
-	switch c.Name {
-	case float16Node:
-		config.models = w.float16Models()
-		config.overrides = append(config.overrides, r.Float16Settings...)
-	case hostAlone:
+	if c.Name == hostAlone {
 		config.models = w.constantModels()
 		config.env = []string{instantGPU}
 		work = w.constant
@@ -82,10 +67,8 @@ func (r *cardRun) measureNode(ctx context.Context, w *cardWorkload, c *CardColum
 	if err != nil {
 		return err
 	}
-	if c.Lone, err = r.loneLatency(ctx, n, c.Rate); err != nil || c.Name == hostAlone || !r.measures(deadlineCase) {
-		return err
-	}
-	return r.measureDeadlines(ctx, n, w, c)
+	c.Lone, err = r.loneLatency(ctx, n, c.Rate)
+	return err
 }
 
 // readProfile takes the rate of the network alone from the profile in which the node has timed its lanes and batch
@@ -122,75 +105,4 @@ func (r *cardRun) readProfile(ctx context.Context, n *nodeTarget, w *cardWorkloa
 		}
 	}
 	return errors.Join(err, r.keepLog(n.config.benchmarkID()+", profile", profile.String()))
-}
-
-// measureDeadlines measures the share of frames that are in time at cardLoad. The node with the float graph is measured
-// again while it loads a second model.
-func (r *cardRun) measureDeadlines(ctx context.Context, n *nodeTarget, w *cardWorkload, c *CardColumn) error {
-	play := func(seed int) ([]loadgen.Outcome, error) {
-		schedule, err := loadgen.Poisson(cardLoad*c.Rate, r.Unit, uint64(seed)+1)
-		if err != nil {
-			return nil, err
-		}
-		return n.runOpenLoop(ctx, schedule, deadline)
-	}
-	outcomes, err := play(0)
-	if c.InTime = c.shareInTime("with deadlines", outcomes); err != nil || c.Name != floatNode {
-		return err
-	}
-	// The node has imported the second model at its start, and loads it as soon as a recipe names it.
-	second := &peerWorkload{dir: w.dir, model: secondModel}
-	defer os.Remove(filepath.Join(w.recipes(), secondModel+".yaml"))
-	if err := second.writeRecipe(passEverything); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	began := time.Now()
-	var loadTime atomic.Int64
-	go func() {
-		if awaitRecipe(ctx, n, secondModel) == nil {
-			loadTime.Store(int64(time.Since(began)))
-		}
-	}()
-	// A slow load is watched only for a few runs, which keeps the benchmark short.
-	const mostRuns = 3
-	outcomes = nil
-	for run := 0; run < mostRuns && loadTime.Load() == 0; run++ {
-		offset := time.Since(began)
-		more, err := play(run + 1)
-		if err != nil {
-			return err
-		}
-		end := time.Duration(loadTime.Load())
-		isLater := func(o loadgen.Outcome) bool { return end > 0 && offset+o.Due > end }
-		outcomes = append(outcomes, slices.DeleteFunc(more, isLater)...)
-	}
-	what := fmt.Sprintf("during the first %.1f s of a second model's load", time.Since(began).Seconds())
-	if took := time.Duration(loadTime.Load()); took > 0 {
-		what = fmt.Sprintf("while a second model loaded for %.1f s", took.Seconds())
-	}
-	c.InTimeLoading = c.shareInTime(what, outcomes)
-	return nil
-}
-
-// awaitRecipe waits until the node can judge frames with a recipe.
-func awaitRecipe(ctx context.Context, n *nodeTarget, name string) error {
-	conn, err := n.Dial()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	for {
-		// The call fails until the node has found the recipe's file.
-		found, _ := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: name})
-		if found.GetRecipe().GetReady() {
-			return nil
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 }

@@ -13,26 +13,24 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
-	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // CardResults contains the results of RunCard, and describes the machine.
 type CardResults struct {
-	Date            string    `json:"date"`
-	Commit          string    `json:"commit"`
-	Card            string    `json:"card"`
-	Driver          string    `json:"driver"`
-	Libraries       string    `json:"nvidia_libraries"`
-	CPU             string    `json:"cpu"`
-	Cores           int       `json:"cores"`
-	Runtime         string    `json:"onnxruntime"`
-	Mosec           string    `json:"mosec"`
-	Settings        []string  `json:"node_settings"`
-	Float16Settings []string  `json:"float16_node_settings"`
-	Unit            string    `json:"unit"`
-	Took            string    `json:"took"`
-	Quick           bool      `json:"quick"`
-	Rows            []CardRow `json:"workloads"`
+	Date      string    `json:"date"`
+	Commit    string    `json:"commit"`
+	Card      string    `json:"card"`
+	Driver    string    `json:"driver"`
+	Libraries string    `json:"nvidia_libraries"`
+	CPU       string    `json:"cpu"`
+	Cores     int       `json:"cores"`
+	Runtime   string    `json:"onnxruntime"`
+	Mosec     string    `json:"mosec"`
+	Settings  []string  `json:"node_settings"`
+	Unit      string    `json:"unit"`
+	Took      string    `json:"took"`
+	Quick     bool      `json:"quick"`
+	Rows      []CardRow `json:"workloads"`
 }
 
 // CardRow contains the results of one workload.
@@ -55,11 +53,8 @@ type CardColumn struct {
 	ClientCores float64 `json:"client_cores"`
 	CardMemory  int     `json:"card_memory_mib"`
 	// NetworkRate is the frames per second of a node's network alone, according to the node's profile.
-	NetworkRate float64 `json:"network_frames_per_second,omitempty"`
-	// InTime is the share of frames that met their deadline, and InTimeLoading that share while a model was loading.
-	InTime        *float64 `json:"in_time,omitempty"`
-	InTimeLoading *float64 `json:"in_time_while_loading,omitempty"`
-	Notes         []string `json:"notes,omitempty"`
+	NetworkRate float64  `json:"network_frames_per_second,omitempty"`
+	Notes       []string `json:"notes,omitempty"`
 	// Problem says why the contender failed. Its figures then enter no ratio.
 	Problem string `json:"problem,omitempty"`
 }
@@ -68,27 +63,16 @@ func (c *CardColumn) note(format string, args ...any) {
 	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
 }
 
-// shareInTime notes a run with deadlines, and returns its share in time. It returns nil if no frame was due.
-func (c *CardColumn) shareInTime(what string, outcomes []loadgen.Outcome) *float64 {
-	report := loadgen.NewReport(outcomes)
-	c.note("%s: %s", what, describeRun(runResult{report: report, fallbackReasons: reasons(outcomes)}))
-	if report.Frames == 0 {
-		return nil
-	}
-	return new(report.Goodput())
-}
-
 func newCardResults(c CardConfig) *CardResults {
 	return &CardResults{
-		Date:            time.Now().UTC().Format(time.RFC3339),
-		Commit:          c.Commit,
-		CPU:             hostCPU(),
-		Cores:           cores(),
-		Mosec:           c.Mosec,
-		Settings:        c.cardNodeSettings(),
-		Float16Settings: c.Float16Settings,
-		Unit:            c.Unit.String(),
-		Quick:           c.Quick,
+		Date:     time.Now().UTC().Format(time.RFC3339),
+		Commit:   c.Commit,
+		CPU:      hostCPU(),
+		Cores:    cores(),
+		Mosec:    c.Mosec,
+		Settings: c.cardNodeSettings(),
+		Unit:     c.Unit.String(),
+		Quick:    c.Quick,
 	}
 }
 
@@ -100,36 +84,17 @@ func (r *CardRow) column(name string) CardColumn {
 	return CardColumn{}
 }
 
-// addRatios compares the contenders that have results. The bars are goals, so a missed bar does not fail the run.
-func (r *CardRow) addRatios(hasBars bool) {
-	add := func(what string, bar Bar, figure float64) {
-		if !hasBars {
-			bar = Bar{}
-		}
-		r.Ratios = append(r.Ratios, rowOf(r.Name, what, bar, "", figure))
-	}
-	ratio := func(what string, bar Bar, ours, theirs float64) {
+// addRatios compares the contenders that have results.
+func (r *CardRow) addRatios() {
+	ratio := func(what string, ours, theirs float64) {
 		if ours > 0 && theirs > 0 {
-			add(what, bar, ours/theirs)
+			r.Ratios = append(r.Ratios, rowOf(r.Name, what, Bar{}, "", ours/theirs))
 		}
 	}
-	mosec := r.column(floatMosec)
-	for _, node := range []CardColumn{r.column(floatNode), r.column(float16Node)} {
-		overMosec := map[string]float64{floatNode: 1.2, float16Node: 2}[node.Name]
-		limit := min(node.NetworkRate, r.column(hostAlone).Rate)
-		ratio(node.Name+": frames/s over mosec", Bar{Goal: overMosec}, node.Rate, mosec.Rate)
-		ratio(node.Name+": over the slower of network and host alone", Bar{Goal: 0.8}, node.Rate, limit)
-		ratio(node.Name+": lone latency over mosec's best", Bar{Goal: 1, AtMost: true}, node.Lone, mosec.Lone)
-		inTime := fmt.Sprintf("%s: in time, %v at load %v", node.Name, deadline, cardLoad)
-		if node.InTime != nil {
-			add(inTime, Bar{Goal: 0.99}, *node.InTime)
-		}
-		if node.InTimeLoading != nil {
-			add(inTime+", while a model loads", Bar{Goal: 0.99}, *node.InTimeLoading)
-		}
-	}
-	ratio("float16: frames/s over mosec with our float16 graph", Bar{},
-		r.column(float16Node).Rate, r.column(float16Mosec).Rate)
+	node, mosec := r.column(floatNode), r.column(floatMosec)
+	ratio("frames/s over mosec", node.Rate, mosec.Rate)
+	ratio("frames/s over the slower of network and host alone", node.Rate, min(node.NetworkRate, r.column(hostAlone).Rate))
+	ratio("lone latency over mosec's best", node.Lone, mosec.Lone)
 }
 
 // Err returns an error that lists every contender that failed.
@@ -161,16 +126,16 @@ func (r *CardResults) Tables(w io.Writer) error {
 			}
 		}
 	}
-	fmt.Fprintln(t, "\nWORKLOAD\tRATIO\tFIGURE\tBAR\tSTATE")
+	fmt.Fprintln(t, "\nWORKLOAD\tRATIO\tFIGURE")
 	for _, row := range r.Rows {
 		for _, ratio := range row.Ratios {
-			fmt.Fprintf(t, "%s\t%s\t%.3f\t%s\t%s\n", row.Name, ratio.Case, ratio.Figure, ratio.Goal, ratio.State)
+			fmt.Fprintf(t, "%s\t%s\t%.3f\n", row.Name, ratio.Case, ratio.Figure)
 		}
 	}
 	fmt.Fprintf(t, "\n%s, driver %s; NVIDIA's libraries: %s\n", r.Card, r.Driver, r.Libraries)
 	fmt.Fprintf(t, "%s, %d cores; ONNX Runtime %s; mosec %s\n", r.CPU, r.Cores, r.Runtime, r.Mosec)
 	fmt.Fprintf(t, "commit %s, %s; each figure is one run of %s; took %s\n", r.Commit, r.Date, r.Unit, r.Took)
-	fmt.Fprintf(t, "the nodes have the settings %q, and that for float16 also %q\n", r.Settings, r.Float16Settings)
+	fmt.Fprintf(t, "the nodes have the settings %q\n", r.Settings)
 	if r.Quick {
 		fmt.Fprintln(t, "This was a quick run. It shows that the benchmark works, and says nothing about speed.")
 	}

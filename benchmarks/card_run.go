@@ -24,26 +24,22 @@ type CardConfig struct {
 	Provider string
 	// Contenders names what is measured on each workload. If it is empty, all of CardContenders are.
 	Contenders []string
-	// Settings are further key=value settings for all nodes, and Float16Settings for the node with the float16 graph.
-	Settings, Float16Settings []string
+	// Settings are further key=value settings for all nodes.
+	Settings []string
 	// MosecSettings replaces the settings that mosec tries. Each lists variables of peers/mosec_card_server.py.
 	MosecSettings []string
 }
 
 // These are the contenders. The network alone is not among them, because it comes from the profile of each node.
 const (
-	floatNode    = "float"
-	float16Node  = "float16"
-	floatMosec   = "mosec"
-	float16Mosec = "mosec-float16"
-	hostAlone    = "host"
-	// deadlineCase adds the runs with deadlines to the nodes' measurements.
-	deadlineCase = "deadline"
+	floatNode  = "node"
+	floatMosec = "mosec"
+	hostAlone  = "host"
 )
 
 // CardContenders returns the names that CardConfig.Contenders may list.
 func CardContenders() []string {
-	return []string{floatNode, float16Node, floatMosec, float16Mosec, hostAlone, deadlineCase}
+	return []string{floatNode, floatMosec, hostAlone}
 }
 
 func (c CardConfig) measures(contender string) bool {
@@ -116,7 +112,7 @@ func RunCard(ctx context.Context, c CardConfig) (*CardResults, error) {
 		default:
 			row.Notes = []string{workloads[i].describe()}
 			row.Columns = r.measureContenders(ctx, workloads[i])
-			row.addRatios(of.hasBars && !c.Quick)
+			row.addRatios()
 		}
 		r.results.Rows = append(r.results.Rows, row)
 		r.results.Took = time.Since(r.began).Round(time.Second).String()
@@ -132,17 +128,15 @@ func (r *cardRun) progress(format string, args ...any) {
 }
 
 func (r *cardRun) measureContenders(ctx context.Context, w *cardWorkload) (columns []CardColumn) {
-	var mosecSettings []string // The float16 graph runs only with the setting that was best for the float graph.
-	for _, name := range []string{floatNode, float16Node, floatMosec, float16Mosec, hostAlone} {
-		isFloat16 := name == float16Node || name == float16Mosec
-		isMosec := name == floatMosec || name == float16Mosec
-		if !r.measures(name) || isFloat16 && w.of.graph == nil || isMosec && r.Python == "" || ctx.Err() != nil {
+	for _, name := range CardContenders() {
+		isMosec := name == floatMosec
+		if !r.measures(name) || isMosec && r.Python == "" || ctx.Err() != nil {
 			continue
 		}
 		column := CardColumn{Name: name}
 		var err error
 		if isMosec {
-			mosecSettings, err = r.measureMosec(ctx, w, &column, mosecSettings)
+			err = r.measureMosec(ctx, w, &column)
 		} else {
 			err = r.measureNode(ctx, w, &column)
 		}

@@ -29,21 +29,18 @@ type cardCase struct {
 	fixedBatch bool
 	batchSizes string // batchSizes replaces importedBatchSizes, unless it is empty.
 	tiled      bool
-	// hasBars is true if the workload's ratios have bars. The ratios of the other workloads are only reported.
-	hasBars bool
 }
 
 func cardCases() []cardCase {
 	return []cardCase{
-		{name: "resnet50", title: "ResNet-50, 640 px JPEG", graph: resNet50, manifest: resNet50Manifest, hasBars: true},
-		{name: "yolov8n", title: "YOLOv8n, 640 px JPEG", graph: yolov8n, manifest: yolov8nManifest, hasBars: true},
+		{name: "resnet50", title: "ResNet-50, 640 px JPEG", graph: resNet50, manifest: resNet50Manifest},
+		{name: "yolov8n", title: "YOLOv8n, 640 px JPEG", graph: yolov8n, manifest: yolov8nManifest},
 		{
 			name:       "yolov8n-batch1",
 			title:      "YOLOv8n with a fixed batch of one, 640 px JPEG",
 			graph:      yolov8n,
 			manifest:   yolov8nManifest,
 			fixedBatch: true,
-			hasBars:    true,
 		},
 		{
 			name:     "yolov8s-tiles",
@@ -56,9 +53,6 @@ func cardCases() []cardCase {
 	}
 }
 
-// float16Graph names the float16 graph among the files that mosec loads.
-const float16Graph = "float16"
-
 // cardWorkload is a cardCase that is ready to run.
 type cardWorkload struct {
 	*peerWorkload
@@ -68,7 +62,6 @@ type cardWorkload struct {
 	constant *peerWorkload
 }
 
-func (w *cardWorkload) float16Models() string  { return filepath.Join(w.dir, "float16") }
 func (w *cardWorkload) constantModels() string { return filepath.Join(w.dir, "constant") }
 
 // samplesPerFrame returns how often the network runs for one frame.
@@ -94,9 +87,6 @@ func newCardWorkload(ctx context.Context, c CardConfig, of cardCase) (w *cardWor
 	w.streams = 32
 	w.window = 256
 	constant, err := w.writeConstantModel()
-	if err == nil && c.measures(deadlineCase) {
-		err = w.writeSecondModel()
-	}
 	if err == nil && of.tiled {
 		err = w.useTiledFrames()
 	}
@@ -112,7 +102,7 @@ func newCardWorkload(ctx context.Context, c CardConfig, of cardCase) (w *cardWor
 	return w, nil
 }
 
-// prepareNetwork writes a plant's own model twice: with its float graph, and with that graph in float16.
+// prepareNetwork writes a plant's own model with its recipe, and draws the frames.
 func (w *cardWorkload) prepareNetwork() error {
 	w.model = "own"
 	w.colour = true
@@ -123,21 +113,8 @@ func (w *cardWorkload) prepareNetwork() error {
 	if err := errors.Join(w.drawOwnFrames(count), w.writeRecipe(passEverything)); err != nil {
 		return err
 	}
-	files, err := w.of.writeModel(w.models(), w.model, w.frames[0])
-	if err != nil {
-		return err
-	}
-	float, err := onnx.Read(files[models.GraphFile])
-	if err != nil {
-		return err
-	}
-	if files[models.GraphFile], err = onnx.ToFloat16(files[models.GraphFile], float); err != nil {
-		return err
-	}
-	return errors.Join(
-		train.WriteFiles(filepath.Join(w.float16Models(), w.model, "1"), files),
-		os.WriteFile(w.graphFile(float16Graph), files[models.GraphFile], 0o600),
-	)
+	_, err := w.of.writeModel(w.models(), w.model, w.frames[0])
+	return err
 }
 
 // writeModel writes the network into a folder of models, and returns its files. Its golden set has the given JPEG
@@ -165,19 +142,6 @@ func (c cardCase) writeModel(dir, name string, defective inspection.Frame) (map[
 	}
 	addGoldenSet(files, golden, found)
 	return files, train.WriteFiles(version, files)
-}
-
-// writeSecondModel writes the model that a node loads while it judges frames. It is a YOLOv8 that is a little wider
-// than YOLOv8n, so that the node cannot reuse a session or a profile.
-func (w *cardWorkload) writeSecondModel() error {
-	photos := &peerWorkload{config: w.config}
-	if err := photos.drawOwnFrames(1); err != nil {
-		return err
-	}
-	wider := func(o networkOptions) ([]byte, error) { return yolov8(20, o) }
-	second := cardCase{manifest: yolov8nManifest, graph: wider, batchSizes: w.of.batchSizes}
-	_, err := second.writeModel(w.models(), secondModel, photos.frames[0])
-	return err
 }
 
 // writeConstantModel writes a copy of the model whose network always gives the outputs that the real network gives for

@@ -3,11 +3,10 @@
 # prints the tables, and keeps gpu.txt, gpu.json and the servers' logs in build/bench after each workload.
 #
 #   CASES=resnet50,fine           only these of resnet50, yolov8n, yolov8n-batch1, yolov8s-tiles and fine
-#   BENCH_CONTENDERS=float,host   only these of float, float16, mosec, mosec-float16, host and deadline
+#   BENCH_CONTENDERS=node,host    only these of node, mosec and host
 #   BENCH_UNIT=2s                 the length of one run
 #   BENCH_LIMIT=6m                stop after this time, and keep the results so far
 #   BENCH_SETTINGS='a=1 b=2'      further settings of all nodes
-#   BENCH_FLOAT16_SETTINGS=...    those of the node with the float16 graph; by default, use_tf32 and prefer_nhwc
 #   BENCH_MOSEC_SETTINGS='WORKERS=4 BATCH=8,DECODERS=8 WORKERS=2 BATCH=16'   what mosec tries
 #   BENCH_OUT=DIR                 where the results go
 #   BENCH_PROFILES=DIR            CPU profiles of the nodes, for go tool pprof

@@ -5,7 +5,7 @@ An answer is a flat list with six numbers for each candidate: class, score, x1, 
 SPEC describes the model and its frames (peerSpec in ../peer_workloads.go). The other variables are what a trial varies:
 WORKERS processes with THREADS threads each, and batches of up to BATCH images that wait for WAIT_MS.
 RUNTIME=openvino runs the model in OpenVINO, which computes in bfloat16 wherever the processor has that.
-PROVIDER=cuda runs it in ONNX Runtime's CUDA provider, and NHWC=1 lets that provider choose the layout NHWC.
+PROVIDER=cuda runs it in ONNX Runtime's CUDA provider.
 SHORTCUT replaces the model's area filter by a much cheaper approximation, which moves the scores a little.
 """
 
@@ -84,7 +84,7 @@ def open_onnxruntime(model: str) -> Run:
     provider = ("CPUExecutionProvider", {})
     if os.environ.get("PROVIDER") == "cuda":
         # All else is the provider's default, which includes TF32.
-        choices = {"cudnn_conv_algo_search": "HEURISTIC", "prefer_nhwc": os.environ.get("NHWC", "0")}
+        choices = {"cudnn_conv_algo_search": "HEURISTIC"}
         provider = ("CUDAExecutionProvider", choices)
     session = onnxruntime.InferenceSession(model, options, providers=[provider])
     if provider[0] not in session.get_providers():

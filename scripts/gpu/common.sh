@@ -13,10 +13,8 @@ run_benchmark() { # FOLDER FLAG...
   programs=$(realpath "$1")
   [ -z "${BENCH_QUICK:-}" ] || options+=(-quick)
   [ -z "${BENCH_PROFILES:-}" ] || mkdir -p "$BENCH_PROFILES"
-  # Without TF32, the CUDA provider uses no tensor cores, not even for float16. Those cores prefer the layout NHWC.
-  local cuda=models.provider_options.cuda
   "$programs/card" -assayd "$programs/assayd" -assay "$programs/assay" "${options[@]}" \
     -only "${CASES:-}" -contenders "${BENCH_CONTENDERS:-}" -limit "${BENCH_LIMIT:-0}" \
-    -settings "${BENCH_SETTINGS:-}" -float16-settings "${BENCH_FLOAT16_SETTINGS-$cuda.use_tf32=1 $cuda.prefer_nhwc=1}" \
+    -settings "${BENCH_SETTINGS:-}" \
     -mosec-settings "${BENCH_MOSEC_SETTINGS:-}" -out "${BENCH_OUT:-build/bench}" -profiles "${BENCH_PROFILES:-}" "${@:2}"
 }

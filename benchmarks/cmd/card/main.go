@@ -45,7 +45,6 @@ func run(ctx context.Context) error {
 	listFlag(&cfg.Only, "only", ",", "workloads to measure, such as resnet50,fine (default: all)")
 	listFlag(&cfg.Contenders, "contenders", ",", "some of "+strings.Join(benchmarks.CardContenders(), ","))
 	listFlag(&cfg.Settings, "settings", " ", "further settings of all nodes, separated by spaces")
-	listFlag(&cfg.Float16Settings, "float16-settings", " ", "further settings of the node with the float16 graph")
 	listFlag(&cfg.MosecSettings, "mosec-settings", ",", "settings for mosec to try, such as 'WORKERS=4 BATCH=8'")
 	limit := flag.Duration("limit", 0, "stop after this time, and keep the results so far (default: no limit)")
 	flag.Parse()
