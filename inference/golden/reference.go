@@ -61,7 +61,10 @@ func (r Reference) Case(name string, s Sample, want []decode.Output, size int) C
 		raw = append(raw, slices.Clone(out.Data[:len(out.Data)/size]))
 	}
 	compare := func(outs []decode.Output, at int) (mismatches []string) {
+		// An anomaly map has no fixed scale, so a small change of its values can be a large change of its score.
+		onlyRounded := !r.bestOnly
 		for i, out := range outs {
+			onlyRounded = onlyRounded && allValuesAreClose(raw[i], out.Data, at)
 			if !r.selects && rawValuesDiffer(raw[i], out.Data, at) {
 				mismatches = append(mismatches, fmt.Sprintf("%s: output %q is not the CPU's", name, out.Name))
 			}
@@ -72,6 +75,9 @@ func (r Reference) Case(name string, s Sample, want []decode.Output, size int) C
 		got, err := r.decoder.Decode(outs, at, s.Place)
 		if err != nil {
 			return append(mismatches, fmt.Sprintf("%s: %v", name, err))
+		}
+		if onlyRounded { // The detections can then differ only by a near tie, such as that of a map's two classes.
+			return mismatches
 		}
 		if c, ok := r.firstMissing(answer, got); ok {
 			text := fmt.Sprintf(
@@ -116,6 +122,12 @@ func rawValuesDiffer(want, batch []float32, at int) bool {
 		}
 	}
 	return float64(outliers) > rawOutliers*float64(len(want))
+}
+
+// allValuesAreClose reports whether no value of the sample `at` in a batch is off by more than rounding explains.
+func allValuesAreClose(want, batch []float32, at int) bool {
+	isClose := func(x, y float32) bool { return math.Abs(float64(x-y)) <= rawTolerance*(1+math.Abs(float64(x))) }
+	return len(batch) >= (at+1)*len(want) && slices.EqualFunc(want, batch[at*len(want):][:len(want)], isClose)
 }
 
 // firstMissing returns a clear detection of `from` for which `in` has no overlapping one of the same class that is about

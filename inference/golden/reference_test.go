@@ -67,3 +67,35 @@ func TestReferenceToleratesRoundingButNoBlindness(t *testing.T) {
 		})
 	}
 }
+
+// A cell of a map gets the class with the highest score, so a near tie makes a whole region come or go.
+func TestReferenceToleratesANearTieInAMap(t *testing.T) {
+	manifest, err := models.ParseManifest("model.yaml", []byte(`{task: segment, labels: [dent],
+inputs: [{name: x, layout: NCHW, width: 64, height: 64, color: gray, resize: stretch, scale: 1}],
+output: {decoder: segmentation, tensors: {scores: s}, activation: none, background: 0}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	decoder, err := decode.New(manifest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const side = 16
+	withDent := func(score float32) []decode.Output {
+		background, dent := slices.Repeat([]float32{1}, side*side), make([]float32, side*side)
+		for cell := range 8 {
+			background[cell], dent[cell] = 1-score, score
+		}
+		return []decode.Output{{Name: "s", Shape: []int64{1, 2, side, side}, Data: slices.Concat(background, dent)}}
+	}
+	sample := Sample{Place: inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 64}}
+	for _, c := range []struct {
+		cpu, device float32
+		agrees      bool
+	}{{0.501, 0.499, true}, {0.499, 0.501, true}, {0.6, 0.4, false}, {0.9, 0, false}} {
+		reference := NewReference(manifest, decoder, false).Case("part", sample, withDent(c.cpu), 1)
+		if got := reference.Check(withDent(c.device), 0); (len(got) == 0) != c.agrees {
+			t.Errorf("%v and %v: got the mismatches %q, want agreement: %v", c.cpu, c.device, got, c.agrees)
+		}
+	}
+}
