@@ -3,6 +3,7 @@ package inference
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -18,53 +19,80 @@ const (
 	// auditPause is the pause before the next passed frame is checked, as a multiple of the time that the last check
 	// took. It limits the checks to a twentieth of one core.
 	auditPause = 19
+	// auditSourceIdle is how long a source without frames keeps its share of the checks.
+	auditSourceIdle = time.Minute
 )
 
 // auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks run
 // one at a time and after the frame has been answered, because the CPU may be too slow for the line's deadlines.
 type auditor struct {
 	running sync.WaitGroup
+	turn    chan struct{} // turn is full while a check runs.
 
-	mu   sync.Mutex
-	busy bool
-	// lastPassed and lastStopped are the latest checks of a frame that passed and of one that did not. A frame that did
-	// not pass may end the checks, so it does not wait for the pause after a passed one.
-	lastPassed, lastStopped auditRecord
+	mu sync.Mutex
+	// A frame that did not pass may end the checks, so it does not wait for the pause after a passed one.
+	passed, stopped auditRecord
 }
 
 type auditRecord struct {
-	count int
-	next  time.Time // next is when the pause after the check ends.
+	count   int
+	sources map[auditSource]auditState
 }
 
-// begin reports whether a frame is to be checked now. If so, the caller must call `end` afterwards.
-func (a *auditor) begin(passed bool) (end func(), ok bool) {
+// auditSource is a series of frames that gets its own share of the checks. With a common pause, the first of several
+// cameras on one trigger would get all of them.
+type auditSource struct {
+	camera       inspection.CameraName
+	recipe, view string
+}
+
+type auditState struct {
+	pending bool      // pending is true while a check waits or runs.
+	next    time.Time // next is when the pause after the last check ends.
+}
+
+// admit reports whether a frame is to be checked. If so, the caller must pass the check to `run`.
+func (a *auditor) admit(source auditSource, passed bool) (run func(check func()), ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	last := &a.lastStopped
+	record := &a.stopped
 	if passed {
-		last = &a.lastPassed
+		record = &a.passed
 	}
-	start := time.Now()
-	if a.busy || last.count >= firstAudits && start.Before(last.next) {
+	if s := record.sources[source]; s.pending || record.count >= firstAudits && time.Now().Before(s.next) {
 		return nil, false
 	}
-	a.busy = true
-	return func() {
+	if record.sources == nil {
+		record.sources = map[auditSource]auditState{}
+	}
+	record.sources[source] = auditState{pending: true}
+	return func(check func()) {
+		a.turn <- struct{}{}
+		defer func() { <-a.turn }()
+		start := time.Now()
+		check()
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.busy = false
-		last.count++
-		last.next = time.Now().Add(auditPause * time.Since(start))
+		record.finish(source, time.Since(start))
 	}, true
+}
+
+// finish starts the pause of a source. The pause grows with the number of sources, because they share one budget.
+func (r *auditRecord) finish(source auditSource, took time.Duration) {
+	now := time.Now()
+	maps.DeleteFunc(r.sources, func(_ auditSource, s auditState) bool {
+		return !s.pending && now.Sub(s.next) > auditSourceIdle
+	})
+	r.count++
+	r.sources[source] = auditState{next: now.Add(auditPause * took * time.Duration(len(r.sources)))}
 }
 
 // restart makes the next frames count as the first ones again.
 func (a *auditor) restart() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lastPassed = auditRecord{}
-	a.lastStopped = auditRecord{}
+	a.passed.count = 0
+	a.stopped.count = 0
 }
 
 // checkedModels returns the models that judge a frame, which leaves out a belt's detector.
@@ -79,10 +107,11 @@ func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
 	if err != nil {
 		return
 	}
-	var end func()
+	var run func(check func())
 	ok := slices.ContainsFunc(in.checkedModels(), (*loadedModel).IsUnproven)
 	if ok {
-		end, ok = e.auditor.begin(j.Verdict == inspection.Pass)
+		source := auditSource{camera: job.Frame.Key.CameraName(), recipe: job.Recipe.Name, view: job.Frame.View}
+		run, ok = e.auditor.admit(source, j.Verdict == inspection.Pass)
 	}
 	if !ok {
 		e.releaseInstance(in)
@@ -97,8 +126,7 @@ func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
 	}
 	e.auditor.running.Go(func() {
 		defer e.releaseInstance(in)
-		defer end()
-		e.audit(e.running, in, job.Frame, inspection.PriorityBulk)
+		run(func() { e.audit(e.running, in, job.Frame, inspection.PriorityBulk) })
 	})
 }
 

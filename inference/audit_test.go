@@ -3,6 +3,7 @@
 package inference
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -187,4 +188,21 @@ func TestDefectInOneTileProvesOrExposesTheDevice(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Both cameras have one trigger, so the second one's frame always ends just after the first one's.
+func TestCPUChecksTheFramesOfEveryCamera(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{blindGPU()}, manifest: echoManifest})
+		for range 20 {
+			for i, value := range []byte{goodPart, badPart} {
+				job := r.job(value, 8, 0)
+				job.Frame.Key.Camera = fmt.Sprint("camera-", i)
+				_, err := r.Inspect(t.Context(), job)
+				mustSucceed(t, err)
+			}
+			time.Sleep(time.Second)
+		}
+		r.wantDisagreement(true)
+	})
 }

@@ -134,6 +134,7 @@ func New(
 		limits:      config.Image,
 		tileSlots:   batch.NewSemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
 		frameImages: imagePool{limit: config.Threads},
+		auditor:     auditor{turn: make(chan struct{}, 1)},
 		instances:   map[instanceKey]*instance{},
 		loaded:      map[string]*loadedModel{},
 		resident:    map[*loadedModel]bool{},
