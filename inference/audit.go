@@ -126,18 +126,18 @@ func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
 	}
 	e.auditor.running.Go(func() {
 		defer e.releaseInstance(in)
-		run(func() { e.audit(e.running, in, job.Frame, inspection.PriorityBulk) })
+		run(func() { _, _ = e.audit(e.running, in, job.Frame, inspection.PriorityBulk) }) // Other frames will follow.
 	})
 }
 
 // audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must keep
-// the instance loaded. A frame that cannot be inspected proves nothing, and is skipped.
+// the instance loaded. The error says that the frame could not be inspected, so it has proven nothing.
 func (e *Engine) audit(
 	ctx context.Context,
 	in *instance,
 	frame inspection.Frame,
 	priority inspection.Priority,
-) (showsDefect bool) {
+) (showsDefect bool, _ error) {
 	view := e.auditView(in)
 	frame.Simulated = true // This keeps the frame out of the statistics for production.
 	job := inspection.Job{Frame: frame, Recipe: in.recipe, Model: in.ref, Priority: priority}
@@ -147,7 +147,7 @@ func (e *Engine) audit(
 		return err
 	}); err != nil {
 		e.log.Debug("a frame cannot be used to check the devices", "recipe", in.recipe.Name, "error", err)
-		return false
+		return false, err
 	}
 	var called []float64
 	for _, d := range j.Defects {
@@ -158,7 +158,7 @@ func (e *Engine) audit(
 	for _, l := range view.checkedModels() {
 		showsDefect = l.audit.Compare(ctx, called) || showsDefect
 	}
-	return showsDefect
+	return showsDefect, nil
 }
 
 // auditView returns a view of the instance whose models run on the CPU, and keep their samples. The view counts as one

@@ -3,6 +3,7 @@
 package inference
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -205,4 +206,23 @@ func TestCPUChecksTheFramesOfEveryCamera(t *testing.T) {
 		}
 		r.wantDisagreement(true)
 	})
+}
+
+func TestKnownDefectTestsTheDeviceAfterAFailedRun(t *testing.T) {
+	for _, failing := range []string{backend.CPU, "cuda:0"} {
+		t.Run(failing, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cpu, gpu := newSimulatedCPU(20*ms), blindGPU()
+				r := loadedDeviceRig(t, rigConfig{cpu: cpu, listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+				d := map[string]*simulatedDevice{cpu.id: cpu, gpu.id: gpu}[failing]
+				d.set(func() { d.broken = errors.New("out of memory") })
+				r.knownDefects.Store(&[]byte{badPart})
+				time.Sleep(knownDefectsPeriod + time.Second)
+				d.set(func() { d.broken = nil })
+				time.Sleep(knownDefectsPeriod)
+				r.verdict(goodPart)
+				r.wantDisagreement(true)
+			})
+		})
+	}
 }

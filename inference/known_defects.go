@@ -2,6 +2,7 @@ package inference
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
 	"slices"
 	"time"
@@ -34,8 +35,10 @@ func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
 	for frame := range e.knownDefects(ctx, in.recipe) {
 		read++
 		if sum := crc32.ChecksumIEEE(frame.Image.Data.Bytes()); !in.triedDefects[sum] {
-			in.triedDefects[sum] = true
-			if e.audit(ctx, in, frame, inspection.PriorityBackground) {
+			showsDefect, err := e.audit(ctx, in, frame, inspection.PriorityBackground)
+			// Only a bad image is given up, because any other error may have gone at the next attempt.
+			in.triedDefects[sum] = err == nil || errors.Is(err, inspection.ErrImage)
+			if showsDefect {
 				found++
 			}
 		}

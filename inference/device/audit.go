@@ -136,7 +136,11 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 		if len(a.samples) == 0 || r.proven.Load() && len(defects) == 0 {
 			continue
 		}
-		if err := p.audit(ctx, r, defects, others); errors.Is(err, inspection.ErrGolden) {
+		against := defects
+		if len(against) == 0 {
+			against = m.defects // If there are any, a failed run has kept this replica from being checked on them.
+		}
+		if err := p.audit(ctx, r, against, others); errors.Is(err, inspection.ErrGolden) {
 			r.close()
 			p.refuse(m, r.accelerator, err)
 			lostOne = true
