@@ -21,15 +21,18 @@ const (
 	auditPause = 19
 	// auditSourceIdle is how long a source without frames keeps its share of the checks.
 	auditSourceIdle = time.Minute
+	// maxPendingAudits limits the checks that wait for their turn, because each has a copy of its image.
+	maxPendingAudits = 16
 )
 
-// auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks run
-// one at a time and after the frame has been answered, because the CPU may be too slow for the line's deadlines.
+// auditor chooses the frames on which the CPU checks an accelerator that has not yet reproduced a defect. The checks
+// run one at a time and after the frame has been answered, because the CPU may be too slow for the line's deadlines.
 type auditor struct {
 	running sync.WaitGroup
 	turn    chan struct{} // turn is full while a check runs.
 
-	mu sync.Mutex
+	mu      sync.Mutex
+	pending int // pending counts the checks that wait or run.
 	// A frame that did not pass may end the checks, so it does not wait for the pause after a passed one.
 	passed, stopped auditRecord
 }
@@ -59,9 +62,11 @@ func (a *auditor) admit(source auditSource, passed bool) (run func(check func())
 	if passed {
 		record = &a.passed
 	}
-	if s := record.sources[source]; s.pending || record.count >= firstAudits && time.Now().Before(s.next) {
+	s := record.sources[source]
+	if s.pending || a.pending == maxPendingAudits || record.count >= firstAudits && time.Now().Before(s.next) {
 		return nil, false
 	}
+	a.pending++
 	if record.sources == nil {
 		record.sources = map[auditSource]auditState{}
 	}
@@ -73,6 +78,7 @@ func (a *auditor) admit(source auditSource, passed bool) (run func(check func())
 		check()
 		a.mu.Lock()
 		defer a.mu.Unlock()
+		a.pending--
 		record.finish(source, time.Since(start))
 	}, true
 }
@@ -130,8 +136,8 @@ func (e *Engine) sampleForAudit(job inspection.Job, j *inspection.Judgement) {
 	})
 }
 
-// audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must keep
-// the instance loaded. The error says that the frame could not be inspected, so it has proven nothing.
+// audit inspects a frame on the CPU, and compares the accelerators on the samples that this yields. The caller must
+// keep the instance loaded. The error says that the frame could not be inspected, so it has proven nothing.
 func (e *Engine) audit(
 	ctx context.Context,
 	in *instance,

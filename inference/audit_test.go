@@ -226,3 +226,20 @@ func TestKnownDefectTestsTheDeviceAfterAFailedRun(t *testing.T) {
 		})
 	}
 }
+
+func TestAuditorLimitsTheChecksThatWait(t *testing.T) {
+	a := auditor{turn: make(chan struct{}, 1)}
+	var runs []func(func())
+	for view := range 2 * maxPendingAudits {
+		if run, ok := a.admit(auditSource{view: fmt.Sprint(view)}, true); ok {
+			runs = append(runs, run)
+		}
+	}
+	if len(runs) != maxPendingAudits {
+		t.Fatalf("%d checks wait, want %d", len(runs), maxPendingAudits)
+	}
+	runs[0](func() {})
+	if _, ok := a.admit(auditSource{view: "new"}, true); !ok {
+		t.Error("a finished check has made no room for another")
+	}
+}
