@@ -22,9 +22,10 @@ type disagreement struct {
 }
 
 // id returns the ID of the containment. It derives from the cause, so that a repeated report finds the containment of
-// the first report, and does not bring back holds that somebody has undone.
+// the first report, and does not bring back holds that somebody has undone. The node's name may change, so only the
+// exact time tells the disagreements of two nodes apart.
 func (d disagreement) id() string {
-	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", d.node, d.Device, d.Model.Digest, d.At.Unix()))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", d.Device, d.Model.Digest, d.At.UnixNano()))
 	return fmt.Sprintf("c-%x", digest[:4])
 }
 

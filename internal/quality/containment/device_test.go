@@ -85,6 +85,7 @@ func aDisagreementHoldsWhatItsDevicePassed(t *testing.T, p *plant) {
 
 	p.undo(id)
 	p.peer.ReportDisagreement("a", blindGPU) // The node has restarted, and has loaded the model again.
+	p.peer.ReportDisagreement("b", blindGPU) // It has got another name, as it does when it joins a cluster.
 	p.must(p.peer.containDisagreements(t.Context()))
 	if c := p.settle(p.onlyContainment().ID); c.State != Undone {
 		t.Errorf("got %+v, want the containment to stay undone", c)
