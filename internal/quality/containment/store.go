@@ -155,7 +155,8 @@ func (s SQLStore) CreateContainment(ctx context.Context, c Containment) error {
 			return auditContainment(t, "containment.plan", c, c.Created)
 		}
 		t.ContainmentChanged()
-		applied := []store.Column{{"state", Applied}, {"applied", containmentJSON(c.Applied)}}
+		// The row is active already, but only an update of that column makes the other nodes refresh their caches.
+		applied := []store.Column{{"state", Applied}, {"applied", containmentJSON(c.Applied)}, {"active", true}}
 		if err := t.Update("containments", applied, store.Column{"id", c.ID}); err != nil {
 			return err
 		}
