@@ -24,6 +24,9 @@ const gpuSpec = "gpu:"
 
 const simulatedDevice = "simulated:0"
 
+// blindAbove is the largest output that a blind GPU computes correctly.
+const blindAbove = 0.95
+
 // withSimulatedGPU replaces the node's devices with a simulated GPU, whose results are really computed on the CPU.
 //
 // With ASSAY_FAILPOINT=gpu:50ms+5ms, the GPU computes one batch at a time, for 50 ms plus 5 ms per sample. A third
@@ -32,15 +35,18 @@ const simulatedDevice = "simulated:0"
 //
 // With gpu:instant, a run takes no time and no CPU, because it returns the outputs of the first run of that batch size.
 // This mode therefore suits only networks whose output is constant.
+//
+// With gpu:blind, every output above blindAbove becomes 0. The GPU then agrees with the CPU on good parts, and misses
+// a classifier's clear defects.
 func withSimulatedGPU(r backend.Runtime, config *device.Selection) backend.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), gpuSpec)
 	if !ok {
 		return r
 	}
-	gpu := &simulatedGPU{Runtime: r, isInstant: text == "instant"}
-	if !gpu.isInstant && gpu.parseDurations(text) != nil {
-		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write gpu:instant, or two or three durations, such as gpu:50ms+5ms",
-			gpuSpec, text))
+	gpu := &simulatedGPU{Runtime: r, isInstant: text == "instant", isBlind: text == "blind"}
+	if !gpu.isInstant && !gpu.isBlind && gpu.parseDurations(text) != nil {
+		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write gpu:instant, gpu:blind, or two or three durations, "+
+			"such as gpu:50ms+5ms", gpuSpec, text))
 	}
 	config.Auto = false
 	config.List = []inspection.Device{{
@@ -53,7 +59,7 @@ func withSimulatedGPU(r backend.Runtime, config *device.Selection) backend.Runti
 
 type simulatedGPU struct {
 	backend.Runtime
-	isInstant                        bool
+	isInstant, isBlind               bool
 	perBatch, perSample, overlapping time.Duration
 
 	mu     sync.Mutex
@@ -94,8 +100,21 @@ func (g *simulatedGPU) run(b backend.Batch, size int) ([]outputs.Output, error) 
 	end := g.freeAt
 	out, err := b.Run()
 	g.mu.Unlock()
+	if g.isBlind {
+		eraseHighScores(out)
+	}
 	time.Sleep(time.Until(end))
 	return out, err
+}
+
+func eraseHighScores(outs []outputs.Output) {
+	for _, out := range outs {
+		for i, score := range out.Data {
+			if score > blindAbove {
+				out.Data[i] = 0
+			}
+		}
+	}
 }
 
 type simulatedSession struct {
