@@ -39,13 +39,17 @@ func gpuHostCPU(ctx context.Context, s *suite) error {
 		configs = append(configs, nodeConfig{program: s.BeforeFailpoints, env: []string{"ASSAY_FAILPOINT=gpu:0s+0s"}})
 	}
 	var nodes []*nodeTarget
+	defer func() {
+		for _, n := range nodes {
+			n.stop()
+		}
+	}()
 	for _, c := range configs {
 		c.benchmarkID = func() string { return s.id }
 		n, err := w.startNode(ctx, c)
 		if err != nil {
 			return err
 		}
-		defer n.stop()
 		nodes = append(nodes, n)
 	}
 	times, err := s.cpuPerFrame(ctx, nodes)

@@ -34,7 +34,8 @@ func poisson(perSecond float64) func() time.Duration {
 	return func() time.Duration { return time.Duration(random.ExpFloat64() / perSecond * float64(time.Second)) }
 }
 
-// This GPU gains nothing from a second lane. Deadlines must be met regardless of how many CPU threads decode images for it.
+// This GPU gains nothing from a second lane. Deadlines must be met regardless of how many CPU threads decode images for
+// it.
 func TestGPUMeetsDeadlinesWithAnyNumberOfThreads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")

@@ -33,9 +33,9 @@ type Config struct {
 	// engine tests accelerators on the first few in which its model finds a defect, and does not release their images.
 	// It may be nil.
 	KnownDefects func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame]
-	// OnDisagreement is told when a device that has judged frames turns out to compute a model wrongly. It is told again
-	// whenever that model is loaded, in case the node was stopped before it had acted. It must not block, and may be
-	// nil.
+	// OnDisagreement is told when a device that has judged frames turns out to compute a model wrongly. It is told
+	// again whenever that model is loaded, in case the node was stopped before it had acted. It must not block, and may
+	// be nil.
 	OnDisagreement func(inspection.Disagreement)
 	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads int

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// A product's known defects are inspected until the CPU has found wantedDefects of them. The model may miss many, so
-	// at most maxKnownDefects are read.
+	// A product's known defects are inspected until the CPU has found wantedDefects of them. The model may miss many,
+	// so at most maxKnownDefects are read.
 	wantedDefects   = 3
 	maxKnownDefects = 16
-	// knownDefectsPeriod is how often the engine asks again while an accelerator has not yet seen a defect. A person may
-	// have labelled one meanwhile, or the database may have been away.
+	// knownDefectsPeriod is how often the engine asks again while an accelerator has not yet seen a defect. A person
+	// may have labelled one meanwhile, or the database may have been away.
 	knownDefectsPeriod = 15 * time.Second
 )
 

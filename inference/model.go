@@ -119,8 +119,8 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 	return l, nil
 }
 
-// place opens freshly loaded models on their accelerators, and reports them as ready. This is a step of its own, because
-// a recipe must first supply the defects on which the accelerators are tested. Engine.loadMu must be held.
+// place opens freshly loaded models on their accelerators, and reports them as ready. This is a step of its own,
+// because a recipe must first supply the defects on which the accelerators are tested. Engine.loadMu must be held.
 func (e *Engine) place(ctx context.Context, all ...*loadedModel) error {
 	for _, l := range all {
 		if l.cpuOnly || l.loadStart.IsZero() {

@@ -16,8 +16,8 @@ import (
 // CPU has prepared.
 //
 // A size with n lanes needs n batches to keep the device busy, so each of them takes 1/n of the device. The next batch
-// is chosen only when less than the whole device is taken. An urgent sample thus waits for one batch to end, and not for
-// a backlog inside the driver. It also follows that every size of every model then has an idle lane.
+// is chosen only when less than the whole device is taken. An urgent sample thus waits for one batch to end, and not
+// for a backlog inside the driver. It also follows that every size of every model then has an idle lane.
 type Accelerator struct {
 	*Batcher
 	started atomic.Uint64
@@ -55,7 +55,8 @@ func NewAccelerator(config Config, log *slog.Logger, m *Metrics) (_ *Accelerator
 	return a, nil
 }
 
-// Close stops accepting tasks, and waits until the queued ones have been answered. It blocks for as long as a run hangs.
+// Close stops accepting tasks, and waits until the queued ones have been answered. It blocks for as long as a run
+// hangs.
 func (a *Accelerator) Close() {
 	a.stopAccepting()
 	a.dispatch()

@@ -20,9 +20,9 @@ type Config struct {
 	MaxDelay time.Duration
 }
 
-// Batcher implements dynamic batching: it queues samples, groups the samples of one model into batches, and returns each
-// result to its caller. schedule.Queue decides what runs next. A sample is not started if it has been cancelled or cannot
-// meet its deadline, but once started it always runs to completion.
+// Batcher implements dynamic batching: it queues samples, groups the samples of one model into batches, and returns
+// each result to its caller. schedule.Queue decides what runs next. A sample is not started if it has been cancelled or
+// cannot meet its deadline, but once started it always runs to completion.
 //
 // A Batcher is the half of a CPU or an Accelerator that callers see. The other half is the executor.
 type Batcher struct {

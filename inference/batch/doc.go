@@ -10,9 +10,9 @@
 //  2. Batches start in the order in which the scheduler chose them. A batch is chosen only when a worker or a lane is
 //     free to start it, so nothing waits behind the queue, where an urgent sample could not overtake it.
 //  3. Batches may end in any order. That includes two batches of one model, and the batches with the tiles of one frame.
-//  4. On a CPU, the samples of one batch are read in the order of their slots. On an accelerator, they are read at the
-//     same time, and possibly while the lane runs its next batch. That batch uses other memory.
+//  4. On a CPU, the samples of one batch are read in the order of their slots. On an accelerator, they are read at
+//     the same time, and possibly while the lane runs its next batch. That batch uses other memory.
 //  5. A sample that is refused, dropped or cancelled may overtake any other sample.
-//  6. One lane does one thing at a time, on its own thread and in the order of the calls. Its session is closed after its
-//     last sample has been read.
+//  6. One lane does one thing at a time, on its own thread and in the order of the calls. Its session is closed after
+//     its last sample has been read.
 package batch

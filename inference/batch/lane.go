@@ -12,14 +12,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// LaneLeases is how many sets of tensors a lane uses. The outputs of one are read while the next batch runs in the other.
+// LaneLeases is how many sets of tensors a lane uses. The outputs of one are read while the next batch runs in the
+// other.
 const LaneLeases = 2
 
 var errLaneClosed = fmt.Errorf("lane: %w", inspection.ErrClosed)
 
-// Lane runs batches of one size and one model on an accelerator. It has a session and buffers of its own, so that it can
-// upload a batch while another lane computes. It also has its own OS thread, because CUDA keeps its handles and captured
-// graphs for each thread, and would create them again in production if the session moved.
+// Lane runs batches of one size and one model on an accelerator. It has a session and buffers of its own, so that it
+// can upload a batch while another lane computes. It also has its own OS thread, because CUDA keeps its handles and
+// captured graphs for each thread, and would create them again in production if the session moved.
 type Lane struct {
 	size    int
 	session backend.Session
@@ -142,14 +143,14 @@ type Lanes struct {
 	device string
 	sizes  []int
 	counts map[int]int // counts has the number of lanes for each batch size.
-	// idle has a stack of lanes for each batch size, so that a lone frame gets the lane that is still warm. It is guarded
-	// by the accelerator's Batcher.mu.
+	// idle has a stack of lanes for each batch size, so that a lone frame gets the lane that is still warm. It is
+	// guarded by the accelerator's Batcher.mu.
 	idle  map[int][]*Lane
 	onRun func(size int, took time.Duration)
 }
 
-// NewLanes joins lanes of one model on the named device. The function onRun is told how long each batch has occupied its
-// lane, and may be nil. The caller still has to close the lanes.
+// NewLanes joins lanes of one model on the named device. The function onRun is told how long each batch has occupied
+// its lane, and may be nil. The caller still has to close the lanes.
 func NewLanes(device string, lanes []*Lane, onRun func(size int, took time.Duration)) *Lanes {
 	m := &Lanes{device: device, counts: map[int]int{}, idle: map[int][]*Lane{}, onRun: onRun}
 	for _, l := range lanes {

@@ -59,8 +59,8 @@ func (b *Batcher) dropIfCancelled(req *request, now time.Time) bool {
 	return err != nil
 }
 
-// fill writes each request's input into the batch by calling `write`, and returns the requests that succeeded. A request
-// that fails gets its error at once, and the next request takes its place in the batch.
+// fill writes each request's input into the batch by calling `write`, and returns the requests that succeeded. A
+// request that fails gets its error at once, and the next request takes its place in the batch.
 func (b *Batcher) fill(
 	batch backend.Batch,
 	size int,

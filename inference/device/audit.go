@@ -107,9 +107,9 @@ func (t capturingTask) Read(outs []decode.Output, at int, start, end time.Time) 
 	return t.Task.Read(outs, at, start, end)
 }
 
-// Compare checks the model's unproven accelerators on the frame's samples. The argument `called` lists the scores of the
-// defects that the recipe has called in the frame. A sample with such a detection proves each accelerator that reproduces
-// it, also those that get the model later. An accelerator that disagrees loses the model.
+// Compare checks the model's unproven accelerators on the frame's samples. The argument `called` lists the scores of
+// the defects that the recipe has called in the frame. A sample with such a detection proves each accelerator that
+// reproduces it, also those that get the model later. An accelerator that disagrees loses the model.
 func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool) {
 	m := a.model
 	p := m.pool
@@ -147,7 +147,7 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 		}
 	}
 	if lostOne {
-		p.place(p.running, m)
+		p.place(p.running, m) //nolint:contextcheck // A model needs a device, also if the caller has left.
 	}
 	return len(defects) > 0
 }

@@ -138,8 +138,8 @@ func (r *cpuReplica) runInBackground(
 	return err
 }
 
-// RecordGolden computes the expected outputs for a new golden set, with the detections that score at least reportAt. The
-// variant runs in a single-threaded session of its own, so the model need not be open.
+// RecordGolden computes the expected outputs for a new golden set, with the detections that score at least reportAt.
+// The variant runs in a single-threaded session of its own, so the model need not be open.
 func (m *Model) RecordGolden(
 	ctx context.Context,
 	variant string,

@@ -173,8 +173,8 @@ func (r *cpuReplica) close() {
 	})
 }
 
-// cpuReplicaFor returns a copy of the named variant that runs on the CPU. It returns nil if the variant cannot be opened
-// or gives wrong outputs for its golden set.
+// cpuReplicaFor returns a copy of the named variant that runs on the CPU. It returns nil if the variant cannot be
+// opened or gives wrong outputs for its golden set.
 func (p *Pool) cpuReplicaFor(ctx context.Context, m *Model, graph string) *cpuReplica {
 	if r := m.cpu.dependable(); r.graph == graph {
 		return r

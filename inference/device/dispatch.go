@@ -70,8 +70,8 @@ func (t *Dispatcher) SamplesInFlight() int { return t.replica.samplesInFlight() 
 // LargestBatch returns the largest batch size of the device.
 func (t *Dispatcher) LargestBatch() int { return slices.Max(t.replica.queued().BatchSizes()) }
 
-// Reserve tells the scheduler about samples that will be passed to Do later. Forecasts allow for these samples until the
-// returned function is called.
+// Reserve tells the scheduler about samples that will be passed to Do later. Forecasts allow for these samples until
+// the returned function is called.
 func (t *Dispatcher) Reserve(p batch.Reservation) (reserved *batch.Reservation, release func()) {
 	p.Session = t.replica.queued()
 	p.Bytes = t.replica.decodeBytes(p.Bytes)
@@ -88,8 +88,8 @@ func (t *Dispatcher) LatestAdmission(opts batch.Options) (time.Time, bool) {
 // FailedOver reports whether any of the frame's samples ran elsewhere than planned.
 func (t *Dispatcher) FailedOver() bool { return t.failedOver.Load() }
 
-// Device returns the ID of the accelerator that has judged any of the frame's samples, and otherwise that of the CPU. An
-// accelerator that failed half way is named too, so that the part can be found if its answers turn out to be wrong.
+// Device returns the ID of the accelerator that has judged any of the frame's samples, and otherwise that of the CPU.
+// An accelerator that failed half way is named too, so that the part can be found if its answers turn out to be wrong.
 func (t *Dispatcher) Device() string {
 	if t.accelerated.Load() {
 		return t.replica.state().device.ID

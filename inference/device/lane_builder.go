@@ -22,8 +22,8 @@ const (
 	largestBatch = 32
 	// assumedMemory stands in for the memory of a device whose driver does not state it.
 	assumedMemory = 2 << 30
-	// Further lanes and batch sizes are opened only while one model takes at most modelShare of a device's memory, and all
-	// models at most nodeShare. The rest is left for the first lanes of further models, and for other programs.
+	// Further lanes and batch sizes are opened only while one model takes at most modelShare of a device's memory, and
+	// all models at most nodeShare. The rest is left for the first lanes of further models, and for other programs.
 	modelShare = 0.25
 	nodeShare  = 0.75
 	// timedRuns is how many batches each lane runs in a row while it is timed. Only the middle one counts, because the
@@ -65,8 +65,8 @@ func (p *Pool) newLaneBuilder(ctx context.Context, m *Model, d *accelerator, var
 }
 
 // sizes returns the batch sizes to try. The manifest's author has not vouched for sizes that it does not list, so those
-// need a defect on which each slot can be checked. A graph with suppression inside never gets them, because it may limit
-// the detections of the whole batch, and no single defect would show that.
+// need a defect on which each slot can be checked. A graph with suppression inside never gets them, because it may
+// limit the detections of the whole batch, and no single defect would show that.
 func (b *laneBuilder) sizes() []int {
 	sizes := slices.Clone(b.model.Source.Manifest.BatchSizes)
 	if cpu := b.model.cpu; cpu != nil && cpu.session.BatchSizes()[0] < sizes[0] {
@@ -124,8 +124,8 @@ func (b *laneBuilder) hasRoomFor(more int64, open ...*lane) bool {
 	return float64(own) <= modelShare*total && float64(b.accelerator.memory.Load()+more) <= nodeShare*total
 }
 
-// open opens a lane. Its warm-up runs on the lane's own thread and beside the frames of other models, because a first run
-// can spend seconds in the driver while the device itself is idle.
+// open opens a lane. Its warm-up runs on the lane's own thread and beside the frames of other models, because a first
+// run can spend seconds in the driver while the device itself is idle.
 func (b *laneBuilder) open(ctx context.Context, size int) (*lane, error) {
 	d := b.accelerator
 	o := backend.OpenOptions{

@@ -16,7 +16,8 @@ func (p *Pool) openOnAccelerator(ctx context.Context, m *Model, d *accelerator, 
 	if d.context().Err() != nil || m.refusals[d] != nil || p.refuseDistrusted(m, d) {
 		return nil
 	}
-	// The goroutine below may outlive this call if the driver hangs, so it gets everything that Pool.loading guards now.
+	// The goroutine below may outlive this call if the driver hangs, so it gets everything that Pool.loading guards
+	// now.
 	builders, err := p.laneBuilders(ctx, m, d)
 	var r *laneReplica
 	if err == nil {
@@ -138,10 +139,10 @@ func (p *Pool) refuse(m *Model, d *accelerator, err error) {
 		return
 	}
 	m.refusals[d] = err
-	if d.status().State == inspection.DeviceReady { // avoid logging every failed recovery attempt
-		m.logOn(&d.device).Warn("model does not run on this device", "error", err)
-	}
 	if wrong, ok := errors.AsType[*golden.MismatchError](err); ok && wrong.Expected == cpuOutputs {
 		p.distrust(m, d, wrong)
+	}
+	if d.status().State == inspection.DeviceReady { // avoid logging every failed recovery attempt
+		m.logOn(&d.device).Warn("model does not run on this device", "error", m.refusals[d])
 	}
 }

@@ -55,7 +55,8 @@ func (r *laneReplica) start(measured *plan.Plan) {
 	}
 	r.lanes = batch.NewLanes(r.device.ID, lanes, onRun)
 	if measured != nil {
-		// The curve is incomplete if frames disturbed the measurement. The scheduler then learns the run times from frames.
+		// The curve is incomplete if frames disturbed the measurement. The scheduler then learns the run times from
+		// frames.
 		_ = r.device.batcher.SetCurve(r.lanes, r.curve(measured))
 	}
 	sampleBytes := 0

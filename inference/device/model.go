@@ -52,8 +52,8 @@ type Model struct {
 	rates    map[*device]float64    // rates has the measured samples per second on each device.
 	refusals map[*accelerator]error // refusals says why an accelerator cannot run the model.
 	trusts   map[*accelerator]trust // trusts has the records that were written since the model was opened.
-	// otherCPUGraphs contains further variants on the CPU, by name. The CPU needs an accelerator's own variant to share its
-	// frames, or to check its outputs. A nil entry means that loading failed.
+	// otherCPUGraphs contains further variants on the CPU, by name. The CPU needs an accelerator's own variant to share
+	// its frames, or to check its outputs. A nil entry means that loading failed.
 	otherCPUGraphs map[string]*cpuReplica
 	// defects are samples of real frames in which the CPU has found a defect. They have the form of byteSpecs.
 	defects []golden.Sample
@@ -101,8 +101,8 @@ func (p *Pool) NewModel(source *models.Model, onStep func(what string)) (*Model,
 	return m, nil
 }
 
-// Open opens the model on the CPU with its fastest settings, and checks its golden set. After a success, the caller must
-// call Close. Errors wrap inspection.ErrInvalid, ErrGolden, ErrUnavailable or ErrClosed.
+// Open opens the model on the CPU with its fastest settings, and checks its golden set. After a success, the caller
+// must call Close. Errors wrap inspection.ErrInvalid, ErrGolden, ErrUnavailable or ErrClosed.
 func (m *Model) Open(ctx context.Context) (err error) {
 	m.pool.loading.Lock()
 	defer m.pool.loading.Unlock()

@@ -13,7 +13,8 @@ import (
 // placement records which devices run a model. A placement is never modified: Pool.place creates a new one for each
 // change. All of its replicas run the same variant, so that a verdict does not depend on the device.
 type placement struct {
-	// onLanes lists the accelerators that share the load, in order of preference. If none is left, Model.cpu takes over.
+	// onLanes lists the accelerators that share the load, in order of preference. If none is left, Model.cpu takes
+	// over.
 	onLanes []*laneReplica
 	helper  *cpuReplica // helper is the CPU's copy of their variant, if the CPU shares the load.
 	// missing lists the devices on which the model should run but cannot.
@@ -62,8 +63,8 @@ func (m *Model) activeReplicas() (active []replica) {
 }
 
 // Place opens the model on the accelerators that suit it, and lets it follow them when they fail and return. It does
-// nothing after its first success. A model that no accelerator can run stays on the CPU, and its Description says why, so
-// the only error is that of ctx.
+// nothing after its first success. A model that no accelerator can run stays on the CPU, and its Description says why,
+// so the only error is that of ctx.
 func (m *Model) Place(ctx context.Context) error {
 	p := m.pool
 	p.mu.Lock()
@@ -128,9 +129,9 @@ func (p *Pool) place(ctx context.Context, m *Model) {
 	}
 }
 
-// preferredToCPU returns the accelerators that a model should use before the CPU: the fastest first if Selection.Auto is
-// set, and otherwise as configured. It calls `open` for those whose speed is unknown. Devices on which that fails are
-// put first, so that the caller reports their errors.
+// preferredToCPU returns the accelerators that a model should use before the CPU: the fastest first if Selection.Auto
+// is set, and otherwise as configured. It calls `open` for those whose speed is unknown. Devices on which that fails
+// are put first, so that the caller reports their errors.
 func (p *Pool) preferredToCPU(ctx context.Context, m *Model, open func(*accelerator) *laneReplica) []*accelerator {
 	if !p.config.Devices.Auto {
 		return p.accelerators[:p.beforeCPU]
@@ -160,8 +161,8 @@ func (p *Pool) preferredToCPU(ctx context.Context, m *Model, open func(*accelera
 	return append(failed, faster...)
 }
 
-// rateOnCPU returns a model's throughput on the CPU. If that cannot be measured, the result is 0, so that the CPU ranks as
-// the slowest device.
+// rateOnCPU returns a model's throughput on the CPU. If that cannot be measured, the result is 0, so that the CPU ranks
+// as the slowest device.
 func (p *Pool) rateOnCPU(ctx context.Context, m *Model) float64 {
 	cpu := &p.cpu.device
 	// A model that Open could not profile would not fare better now.

@@ -73,8 +73,8 @@ type Pool struct {
 	cpu          *processor
 	accelerators []*accelerator // accelerators are in the configured order, and include the unusable ones.
 	beforeCPU    int            // beforeCPU is the number of accelerators that the settings prefer to the CPU.
-	// shareCPU is true if the settings list the CPU. It then shares the load with the accelerators, instead of being only
-	// a fallback.
+	// shareCPU is true if the settings list the CPU. It then shares the load with the accelerators, instead of being
+	// only a fallback.
 	shareCPU bool
 
 	running     context.Context // cancelled by Stop
@@ -210,8 +210,8 @@ func (p *Pool) Statuses() (all []inspection.DeviceStatus) {
 	return slices.Insert(all, p.beforeCPU, cpu)
 }
 
-// Stop ends the recovery of devices, and finishes or fails the queued samples. It does not wait for a hung device. It is
-// safe to call more than once.
+// Stop ends the recovery of devices, and finishes or fails the queued samples. It does not wait for a hung device. It
+// is safe to call more than once.
 func (p *Pool) Stop() {
 	p.stop()
 	p.supervisors.Wait()

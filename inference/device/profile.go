@@ -47,8 +47,9 @@ type Profile struct {
 	Drift       plan.DriftReport
 }
 
-// Profile returns the model's plan for the device on which it runs, or would run if it is not open. If no plan is cached
-// or remeasure is true, the model is profiled now. Errors wrap inspection.ErrInvalid, ErrUnavailable or ErrOverloaded.
+// Profile returns the model's plan for the device on which it runs, or would run if it is not open. If no plan is
+// cached or remeasure is true, the model is profiled now. Errors wrap inspection.ErrInvalid, ErrUnavailable or
+// ErrOverloaded.
 func (m *Model) Profile(ctx context.Context, remeasure bool) (out Profile, err error) {
 	p := m.pool
 	p.loading.Lock()
@@ -104,7 +105,8 @@ func (p *Pool) preferredAccelerator(ctx context.Context, m *Model) *accelerator 
 	return nil
 }
 
-// planOnCPU returns a model's fastest settings on the CPU. It profiles the model if no plan is cached or remeasure is true.
+// planOnCPU returns a model's fastest settings on the CPU. It profiles the model if no plan is cached or remeasure is
+// true.
 func (p *Pool) planOnCPU(ctx context.Context, m *Model, remeasure bool) (plan.Plan, error) {
 	if cached, ok := p.cachedPlan(m, p.cpuKey(m), p.editor.lineIsRunning()); ok && !remeasure {
 		return cached, nil
@@ -123,7 +125,8 @@ func (p *Pool) planOnAccelerator(ctx context.Context, m *Model, d *accelerator, 
 	}
 	r := p.openOnAccelerator(ctx, m, d, true)
 	if r == nil {
-		return plan.Plan{}, cmp.Or(m.refusals[d], ctx.Err(), context.Cause(d.context()), inspection.ErrUnavailable)
+		lost := context.Cause(d.context()) //nolint:contextcheck // That context ends with the device.
+		return plan.Plan{}, cmp.Or(m.refusals[d], ctx.Err(), lost, inspection.ErrUnavailable)
 	}
 	r.close()
 	return r.profile.plan, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 )
 
-// A sample is staged if a CPU worker has decoded it into a buffer that belongs to no batch. An accelerator's samples wait
-// in this form, so that the scheduler can form their batch at the last moment, and the CPU can take them over.
+// A sample is staged if a CPU worker has decoded it into a buffer that belongs to no batch. An accelerator's samples
+// wait in this form, so that the scheduler can form their batch at the last moment, and the CPU can take them over.
 
 // newSlots allocates the tensors of one sample.
 func newSlots(specs []imaging.Spec) (slots [][]byte) {
@@ -22,8 +22,8 @@ func newSlots(specs []imaging.Spec) (slots [][]byte) {
 	return slots
 }
 
-// stage runs task.Fill on a CPU worker, which writes to `slots`. Once stage has returned, no worker uses the task or the
-// slots.
+// stage runs task.Fill on a CPU worker, which writes to `slots`. Once stage has returned, no worker uses the task or
+// the slots.
 func (t *Dispatcher) stage(ctx context.Context, opts batch.Options, task batch.Task, slots [][]byte) error {
 	opts.Deadline, _ = t.LatestAdmission(opts)
 	opts.Following = 0
@@ -52,9 +52,9 @@ func (*stagingTask) Read([]decode.Output, int, time.Time, time.Time) error { ret
 // Release implements batch.Task.
 func (s *stagingTask) Release() { close(s.done) }
 
-// runStaged runs a staged sample on the replica r, which need not be the one for which it was staged. It reports whether
-// task.Read was called. Once runStaged has returned, the batcher no longer uses the task or the slots, even if the
-// device has hung.
+// runStaged runs a staged sample on the replica r, which need not be the one for which it was staged. It reports
+// whether task.Read was called. Once runStaged has returned, the batcher no longer uses the task or the slots, even if
+// the device has hung.
 func (t *Dispatcher) runStaged(
 	ctx context.Context,
 	r replica,
@@ -75,8 +75,8 @@ func (t *Dispatcher) runStaged(
 	return s.wasRead, err
 }
 
-// stagedSample is the task of a staged sample. It copies the tensors into a batch, and passes the model's outputs to the
-// original task.
+// stagedSample is the task of a staged sample. It copies the tensors into a batch, and passes the model's outputs to
+// the original task.
 type stagedSample struct {
 	from, to []imaging.Spec // These are the forms of `slots` and of the batch's inputs.
 

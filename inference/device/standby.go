@@ -35,8 +35,8 @@ func (m *Model) blameOpenVINO(ctx context.Context, graph string, err error) erro
 	return openVINOError{err}
 }
 
-// addStandby opens the graph with which ONNX Runtime takes over if OpenVINO fails. That is the graph that the node would
-// run without OpenVINO. It stays loaded, so that the frame that meets the failure is still judged.
+// addStandby opens the graph with which ONNX Runtime takes over if OpenVINO fails. That is the graph that the node
+// would run without OpenVINO. It stays loaded, so that the frame that meets the failure is still judged.
 func (p *Pool) addStandby(ctx context.Context, m *Model, r *cpuReplica) (err error) {
 	variants := slices.DeleteFunc(m.variantsOnCPU(), m.usesOpenVINO)
 	preferred := m.preferredVariant()

@@ -20,8 +20,8 @@ import (
 type trust struct {
 	// Driver names the device, its driver and the runtime with which the record was written.
 	Driver string `json:"driver"`
-	// Reason is empty while the device judges frames without having reproduced a defect. Otherwise it says how the device
-	// disagreed with the CPU at the time At.
+	// Reason is empty while the device judges frames without having reproduced a defect. Otherwise it says how the
+	// device disagreed with the CPU at the time At.
 	Reason string    `json:"reason,omitempty"`
 	At     time.Time `json:"at,omitzero"`
 }
@@ -118,7 +118,7 @@ func (p *Pool) report(m *Model, d *accelerator, t trust) {
 type disagreementError string
 
 func (e disagreementError) Error() string {
-	return "it disagrees with the CPU on " + string(e) + ": the device gets this version again with another driver"
+	return "it disagrees with the CPU on " + string(e) + ": update the driver, or use another provider"
 }
 
 func (disagreementError) Unwrap() error { return inspection.ErrGolden }

@@ -58,9 +58,9 @@ func (m *Model) variantsOnCPU() []string {
 	return append(m.forcedIntoOpenVINO(), m.runnableOn(m.pool.cpu.Device, m.variants)...)
 }
 
-// variantsOn returns the variants that are worth trying on an accelerator. On WebGPU and CUDA, int8 variants are left out
-// unless there is no other choice. These providers run quantisation operators on the CPU or in floating point, so int8
-// would be both slower and less accurate.
+// variantsOn returns the variants that are worth trying on an accelerator. On WebGPU and CUDA, int8 variants are left
+// out unless there is no other choice. These providers run quantisation operators on the CPU or in floating point, so
+// int8 would be both slower and less accurate.
 func (m *Model) variantsOn(d *accelerator) []string {
 	variants := m.runnableOn(d.Device, m.variants)
 	if d.Provider != "webgpu" && d.Provider != "cuda" {
@@ -75,8 +75,8 @@ func (m *Model) variantsOn(d *accelerator) []string {
 	return float
 }
 
-// preferredVariant returns the variant for the CPU if the timings do not decide, or "" for the first variant. On a CPU, an
-// int8 graph is nearly always the faster one. A variant for OpenVINO must show that it is.
+// preferredVariant returns the variant for the CPU if the timings do not decide, or "" for the first variant. On a CPU,
+// an int8 graph is nearly always the faster one. A variant for OpenVINO must show that it is.
 func (m *Model) preferredVariant() string {
 	for _, variant := range m.variants {
 		if variant != models.DefaultVariant && !m.usesOpenVINO(variant) && m.traitsOf(variant).isQuantized {
@@ -86,9 +86,9 @@ func (m *Model) preferredVariant() string {
 	return ""
 }
 
-// settledVariant returns the variant that a model runs without a comparison of its graphs, or "". That is the int8 graph
-// of a taught model on the CPU, for whose speed teaching has chosen the grade and the budget. Loading and timing the
-// float graph as well would take most of the time of the load.
+// settledVariant returns the variant that a model runs without a comparison of its graphs, or "". That is the int8
+// graph of a taught model on the CPU, for whose speed teaching has chosen the grade and the budget. Loading and timing
+// the float graph as well would take most of the time of the load.
 func (m *Model) settledVariant() string {
 	if !m.isTaught() || slices.ContainsFunc(m.variantsOnCPU(), m.usesOpenVINO) {
 		return ""

@@ -75,7 +75,8 @@ func (p *Pool) casesOnCPU(
 	return cases, nil
 }
 
-// referenceFor returns the CPU's copy of a variant. A model that is only being profiled has none, and gets a temporary one.
+// referenceFor returns the CPU's copy of a variant. A model that is only being profiled has none, and gets a temporary
+// one.
 func (p *Pool) referenceFor(ctx context.Context, m *Model, variant string) (_ *cpuReplica, closeIt func(), _ error) {
 	if m.cpu == nil {
 		r, err := p.openGraph(ctx, m, variant, false)

@@ -15,8 +15,8 @@ import (
 // Case is a sample together with the outputs that a model must give for it.
 type Case struct {
 	Sample
-	// ShowsDefect is true if a device that finds nothing would fail this case. A case without a defect cannot show that a
-	// device sees any.
+	// ShowsDefect is true if a device that finds nothing would fail this case. A case without a defect cannot show that
+	// a device sees any.
 	ShowsDefect bool
 	// compare describes how the outputs for the sample with the index `at` differ from the expected ones.
 	compare func(outs []decode.Output, at int) []string

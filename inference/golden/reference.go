@@ -10,13 +10,13 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// A disagreement takes a device away from a running line and holds its parts, so these tolerances leave room for another
-// order of summation, for float16, and for a near tie that is decided the other way.
+// A disagreement takes a device away from a running line and holds its parts, so these tolerances leave room for
+// another order of summation, for float16, and for a near tie that is decided the other way.
 const (
 	// scoreTolerance is how far the score of a detection may differ between two devices.
 	scoreTolerance = 0.05
-	// A raw value differs if it is off by more than rawTolerance of its own size, plus that share of the output's largest
-	// value. Two outputs differ if more than rawOutliers of their values do.
+	// A raw value differs if it is off by more than rawTolerance of its own size, plus that share of the output's
+	// largest value. Two outputs differ if more than rawOutliers of their values do.
 	rawTolerance = 0.01
 	rawOutliers  = 0.1
 	// selectionFloor is the highest threshold that exporters commonly build into a graph's own suppression.
@@ -26,7 +26,8 @@ const (
 // Reference turns a model's outputs on the CPU into cases for other devices.
 type Reference struct {
 	decoder decode.Decoder
-	// selects is true if the graph picks or sorts rows by their scores. A near tie then changes its raw outputs entirely.
+	// selects is true if the graph picks or sorts rows by their scores. A near tie then changes its raw outputs
+	// entirely.
 	selects bool
 	// bestOnly is true for an anomaly map, whose weaker regions come and go with a threshold for the pixels.
 	bestOnly bool
@@ -130,8 +131,9 @@ func allValuesAreClose(want, batch []float32, at int) bool {
 	return len(batch) >= (at+1)*len(want) && slices.EqualFunc(want, batch[at*len(want):][:len(want)], isClose)
 }
 
-// firstMissing returns a clear detection of `from` for which `in` has no overlapping one of the same class that is about
-// as strong. Boxes need only overlap, because suppression may keep either of two boxes with nearly the same score.
+// firstMissing returns a clear detection of `from` for which `in` has no overlapping one of the same class that is
+// about as strong. Boxes need only overlap, because suppression may keep either of two boxes with nearly the same
+// score.
 func (r Reference) firstMissing(from, in decode.Answer) (_ inspection.Candidate, found bool) {
 	for _, c := range from.Candidates {
 		matches := func(other inspection.Candidate) bool {

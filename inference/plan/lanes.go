@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// LaneRunner opens and times the lanes of one graph on an accelerator. A lane runs batches of one size, and the lanes of
-// one accelerator overlap their copies and launches.
+// LaneRunner opens and times the lanes of one graph on an accelerator. A lane runs batches of one size, and the lanes
+// of one accelerator overlap their copies and launches.
 type LaneRunner interface {
 	// Add opens a further lane. An error that wraps ErrNoLane or ErrNoMemory leaves the other lanes usable. It is never
 	// returned for the first lane.
 	Add(ctx context.Context, size int) error
 	// Keep closes all but n of the lanes of a size.
 	Keep(size, n int)
-	// Time keeps all lanes of a size busy for a moment, and returns the time of one run on each. If frames have used the
-	// device meanwhile, it returns the times together with ErrBusy.
+	// Time keeps all lanes of a size busy for a moment, and returns the time of one run on each. If frames have used
+	// the device meanwhile, it returns the times together with ErrBusy.
 	Time(size int) ([]time.Duration, error)
 }
 
@@ -29,7 +29,8 @@ var (
 
 const (
 	maxLanes = 8
-	// defaultLanes is the number of lanes for a size that could not be measured. Two lanes let a copy overlap with a run.
+	// defaultLanes is the number of lanes for a size that could not be measured. Two lanes let a copy overlap with a
+	// run.
 	defaultLanes = 2
 	// minLaneGain is the gain in throughput for which a further lane or batch size is worth its memory.
 	minLaneGain = 0.10
@@ -53,9 +54,9 @@ type LaneSpace struct {
 	Vouched int
 }
 
-// MeasureLanes opens lanes and batch sizes for as long as they raise the throughput, and leaves open those that pay. The
-// plan is not cached; see KeepLanes. If frames keep the device busy, the plan is incomplete, and the sizes that were not
-// measured get defaultLanes. After an error, the caller must close the lanes.
+// MeasureLanes opens lanes and batch sizes for as long as they raise the throughput, and leaves open those that pay.
+// The plan is not cached; see KeepLanes. If frames keep the device busy, the plan is incomplete, and the sizes that
+// were not measured get defaultLanes. After an error, the caller must close the lanes.
 func (p *Planner) MeasureLanes(ctx context.Context, key Key, space LaneSpace, r LaneRunner) (Plan, error) {
 	s := &laneSearch{runner: r, space: space, budget: acceleratorFactor * p.config.Budget}
 	s.Plan = Plan{Key: key, Measured: time.Now().UTC(), Complete: true}

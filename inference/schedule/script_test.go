@@ -26,8 +26,9 @@ const scriptDivider = "----\n"
 //	model NAME 1=20ms 4=70ms
 //	at 10ms NAME model=NAME count=3 every=5ms budget=100ms line=a priority=bulk
 //
-// A device with lanes has one executor, whose runs also have a part that overlaps: with three lanes, that part takes twice
-// the time on the curve. A model lists the run time of each batch size. The last line sends the samples NAME1 to NAME3.
+// A device with lanes has one executor, whose runs also have a part that overlaps: with three lanes, that part takes
+// twice the time on the curve. A model lists the run time of each batch size. The last line sends the samples NAME1 to
+// NAME3.
 func TestScripts(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.txt")
 	if len(files) == 0 {

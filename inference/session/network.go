@@ -17,8 +17,8 @@ type Target interface {
 type Network interface {
 	// Traits says how the session must treat the network.
 	Traits() Traits
-	// Bind prepares runs that read the inputs in b. Each element of shapes is the shape that an output has in every run,
-	// or nil if that shape is unknown or can vary. The whole slice is nil before the first run.
+	// Bind prepares runs that read the inputs in b. Each element of shapes is the shape that an output has in every
+	// run, or nil if that shape is unknown or can vary. The whole slice is nil before the first run.
 	Bind(b *Buffers, shapes [][]int64) (Binding, error)
 	// Keep is called once, when the session knows its batch sizes. Bind gets no other size afterwards.
 	Keep(sizes []int) error
