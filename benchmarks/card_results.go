@@ -93,7 +93,8 @@ func (r *CardRow) addRatios() {
 	}
 	node, mosec := r.column(floatNode), r.column(floatMosec)
 	ratio("frames/s over mosec", node.Rate, mosec.Rate)
-	ratio("frames/s over the slower of network and host alone", node.Rate, min(node.NetworkRate, r.column(hostAlone).Rate))
+	ceiling := min(node.NetworkRate, r.column(hostAlone).Rate)
+	ratio("frames/s over the slower of network and host alone", node.Rate, ceiling)
 	ratio("lone latency over mosec's best", node.Lone, mosec.Lone)
 }
 
