@@ -292,7 +292,7 @@ func newDeviceRig(t *testing.T, c rigConfig) *deviceRig {
 	config.KnownDefects = func(context.Context, *inspection.Recipe) iter.Seq[inspection.Frame] {
 		return func(yield func(inspection.Frame) bool) {
 			for _, value := range *r.knownDefects.Load() {
-				if !yield(r.job(value, 8, 0).Frame) {
+				if !yield(inspection.Frame{Image: flatImage(value, 8)}) {
 					return
 				}
 			}
@@ -350,11 +350,10 @@ func echoModels(t *testing.T, c rigConfig) *models.Repository {
 	return repo
 }
 
-// job returns a job for an image of width x 8 pixels, with every pixel set to value. A budget of 0 means no deadline.
-func (r *deviceRig) job(value byte, width int, budget time.Duration) inspection.Job {
+// flatImage returns an image of width x 8 pixels, with every pixel set to value.
+func flatImage(value byte, width int) inspection.Image {
 	pixels := []byte(strings.Repeat(string([]byte{value}), width*8))
-	job := inspection.Job{Recipe: r.recipe, Model: r.model, Received: time.Now()}
-	job.Frame.Image = inspection.Image{
+	return inspection.Image{
 		Format:      inspection.FormatRaw,
 		PixelFormat: inspection.Mono8,
 		Width:       width,
@@ -362,6 +361,12 @@ func (r *deviceRig) job(value byte, width int, budget time.Duration) inspection.
 		Stride:      width,
 		Data:        inspection.NewBuffer(nil, pixels),
 	}
+}
+
+// job returns a job for a flat image. A budget of 0 means no deadline.
+func (r *deviceRig) job(value byte, width int, budget time.Duration) inspection.Job {
+	job := inspection.Job{Recipe: r.recipe, Model: r.model, Received: time.Now()}
+	job.Frame.Image = flatImage(value, width)
 	if budget > 0 {
 		job.Deadline = time.Now().Add(budget)
 	}
