@@ -21,6 +21,9 @@ const (
 	ClassWrong = "wrong_class"
 )
 
+// UnsureAt is the score of the label "unsure" from which a taught classifier's answer is not clear.
+const UnsureAt = 0.5
+
 // The names of the values that a Classifier records for each region, whatever the verdict is.
 const (
 	ValueClass         = "class"          // the class's name, or ClassUnsure

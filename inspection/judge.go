@@ -298,7 +298,7 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	var topDefect *Candidate
 	ignored, ignores := 0.0, false
 	for i, k := range distribution {
-		if rule, _ := c.tool.Rule(k.Class); rule.Ignore && (rule.Expect == nil || rule.Expect.Max > 0) {
+		if c.tool.CountsAsGood(k.Class) {
 			ignored += k.Score
 			ignores = true
 		} else if topDefect == nil || k.Score > topDefect.Score {
@@ -341,13 +341,18 @@ func (c *evaluation) classVerdict(rule ClassRule, d Defect, callable bool) Verdi
 
 // largeEnough reports whether a defect's longer side reaches the rule's minimum size.
 func (c *evaluation) largeEnough(rule ClassRule, d Defect) bool {
-	b := *cmp.Or(d.TemplateBox, &d.Box)
-	size := max(b.W(), b.H()) + sizeEpsilon
-	if d.Polygon != nil {
-		size = d.Polygon.length() + sizeEpsilon
-	}
+	size := d.longerSide() + sizeEpsilon
 	// Convert `size` to mm rather than measuring BoxMM, whose coordinates each have their own rounding error.
 	return !(size < rule.MinSizePx || d.BoxMM != nil && size/c.scale < rule.MinSizeMM)
+}
+
+// longerSide returns the size that a rule's minimum applies to, in pixels.
+func (d Defect) longerSide() float64 {
+	if d.Polygon != nil {
+		return d.Polygon.length()
+	}
+	b := *cmp.Or(d.TemplateBox, &d.Box)
+	return max(b.W(), b.H())
 }
 
 // sizeEpsilon is a tolerance for rounding errors in box sizes, in pixels. It ensures that a defect of exactly the

@@ -13,6 +13,11 @@ func Presence(anomaly float64) float64 {
 	return 1 / (1 + math.Pow(anomaly/(1-anomaly), presenceSteepness))
 }
 
+// anomalyAtPresence is the inverse of Presence.
+func anomalyAtPresence(presence float64) float64 {
+	return 1 / (1 + math.Pow(presence/(1-presence), 1.0/presenceSteepness))
+}
+
 // countGoodAppearance lets an anomaly model check that a component is present. It returns 1 if the region resembles the
 // model's training images, and 0 otherwise.
 func (c *evaluation) countGoodAppearance(o Observation, rule ClassRule) int {

@@ -247,6 +247,12 @@ func (t Tool) Rule(class string) (ClassRule, bool) {
 	return c, ok
 }
 
+// CountsAsGood reports whether the score of a softmax classifier's label counts towards Recipe.MinIgnoredScore.
+func (t Tool) CountsAsGood(class string) bool {
+	rule, _ := t.Rule(class)
+	return rule.Ignore && (rule.Expect == nil || rule.Expect.Max > 0)
+}
+
 // ClassKey returns the key that identifies a tool's class within a recipe, such as "screws/seated". If tool is empty,
 // the key is just the class.
 func ClassKey(tool, class string) string {

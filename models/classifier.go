@@ -6,9 +6,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// UnsureAt is the score of the label "unsure" from which a taught classifier's answer is not clear.
-const UnsureAt = 0.5
-
 // MinLead is how far the score of a taught classifier's best class must be ahead of the second best for a clear answer.
 const MinLead = 0.25
 

@@ -27,6 +27,10 @@ type Variant struct {
 	// processor lacks bfloat16 skips the variant. With int8, the graph itself is quantised, and its other operators
 	// stay in float32. Values: float32, bfloat16, int8. Default: the graph is computed as it is written.
 	Precision Precision `yaml:"precision"`
+	// When `model.onnx` judges an image in place of this variant. `assay models optimize` writes this section.
+	// A variant with a second look runs only on the CPU. Default: never, except that a variant which `optimize` made in
+	// version 0.7.0 has a band of 0.1.
+	SecondLook SecondLook `yaml:"second_look"`
 	// The variant's own test images and results, with the same keys as `golden`. `assay models optimize` writes this
 	// section. Default: the variant must reproduce the version's golden set.
 	Golden Golden `yaml:"golden"`
@@ -110,6 +114,9 @@ func VariantsText(variants []Variant) string {
 		if v.Precision != "" {
 			fmt.Fprintf(&b, "    precision: %s\n", v.Precision)
 		}
+		if !v.SecondLook.IsZero() || v.looksOptimizedBy070() {
+			fmt.Fprintf(&b, "    second_look: %s\n", v.SecondLook.text())
+		}
 		if len(v.Golden.Images) > 0 {
 			for line := range strings.Lines(v.Golden.Text()) {
 				b.WriteString("    " + line)
@@ -142,6 +149,7 @@ func (d *manifestParser) validateVariants(m *Manifest) {
 			d.errorf(field+".file", "%s is listed already: name another graph, or remove this", v.File)
 		}
 		d.validateArithmetic(field, v)
+		d.validateSecondLook(field+".second_look", m, &vs[i])
 		d.validateGolden(field+".golden", m, &vs[i].Golden)
 		all = append(all, v)
 	}

@@ -67,7 +67,7 @@ func (d *classifier) sortAnswer(scores []float64) inspection.SortAnswer {
 		ranked[i] = i
 	}
 	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Compare(scores[b], scores[a]) })
-	answer := inspection.SortAnswer{Number: d.numbers[ranked[0]], Clear: scores[n] < models.UnsureAt}
+	answer := inspection.SortAnswer{Number: d.numbers[ranked[0]], Clear: scores[n] < inspection.UnsureAt}
 	for i, class := range ranked[1:min(n, 1+len(answer.RunnersUp))] {
 		if scores[class] > 0 {
 			answer.RunnersUp[i] = d.numbers[class]

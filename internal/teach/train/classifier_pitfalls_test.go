@@ -33,7 +33,7 @@ func requestOf(t *testing.T, classes ...[]*image.NRGBA) SortRequest {
 	return req
 }
 
-// countAbove counts the images for which a label of the model scores at least models.UnsureAt.
+// countAbove counts the images for which a label of the model scores at least inspection.UnsureAt.
 func countAbove(t *testing.T, m *SortModel, files map[string][]byte, label string, images []*image.NRGBA) (n int) {
 	t.Helper()
 	scores, err := sortScores(t.Context(), Config{}, files, images)
@@ -41,7 +41,7 @@ func countAbove(t *testing.T, m *SortModel, files map[string][]byte, label strin
 		t.Fatal(err)
 	}
 	for _, row := range scores {
-		if row[len(m.Classes)+slices.Index(models.UnsureLabels(), label)] >= models.UnsureAt {
+		if row[len(m.Classes)+slices.Index(models.UnsureLabels(), label)] >= inspection.UnsureAt {
 			n++
 		}
 	}

@@ -97,7 +97,7 @@ func TestClassifierTellsColoursAndSidesApartAndIsUnsureOfTheRest(t *testing.T) {
 		}
 		for i, row := range scores {
 			isTaught := i < len(kinds)
-			if isClear := row[len(kinds)] < models.UnsureAt; isClear != isTaught || isTaught && row[i] < 0.6 {
+			if isClear := row[len(kinds)] < inspection.UnsureAt; isClear != isTaught || isTaught && row[i] < 0.6 {
 				t.Errorf("%s: %s got the scores %v", m.Grade, slices.Concat(kinds, untaught)[i], row)
 			}
 		}
@@ -112,7 +112,7 @@ func TestClassifierStaysUnsureOfAMisfiledKind(t *testing.T) {
 	m, files := trainClassifier(t, req)
 	files[models.ManifestFile] = m.classifier.Manifest(m.Classes)
 	scores, err := sortScores(t.Context(), Config{}, files, []*image.NRGBA{marked("blue left", 1)})
-	if err != nil || scores[0][2] < models.UnsureAt {
+	if err != nil || scores[0][2] < inspection.UnsureAt {
 		t.Errorf("got the scores %v and error %v, want an unsure answer", scores, err)
 	}
 }
