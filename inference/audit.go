@@ -175,6 +175,7 @@ func (e *Engine) auditView(in *instance) *instance {
 	view := *in
 	e.mu.Unlock()
 	view.viewOf = in
+	view.secondLook = nil
 	view.objectLoads = &objectLoads{}
 	view.models = nil
 	for _, l := range in.models {

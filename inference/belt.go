@@ -33,7 +33,7 @@ func (e *Engine) FindParts(ctx context.Context, job inspection.Job) (found inspe
 		task := newFrameTask(
 			e,
 			in,
-			in.model.dispatch(opts, batch.Reservation{}),
+			in.model.Dispatch(opts, batch.Reservation{}),
 			&job.Frame,
 			noReference,
 		)

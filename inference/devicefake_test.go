@@ -64,6 +64,8 @@ type simulatedDevice struct {
 	broken   error          // broken, if not nil, is the error that every run returns.
 	failsOn  byte           // failsOn is a pixel value that makes a batch fail.
 	slowness map[string]int // slowness maps a model variant to the factor by which its run time is multiplied.
+	// darkens maps a model variant to the amount by which it underrates the pixel values below 190.
+	darkens map[string]byte
 
 	sessions, leases    int
 	opened              []string // names of the opened graphs
@@ -222,6 +224,9 @@ func (b *echoBatch) Run() ([]decode.Output, error) {
 		if value == d.failsOn && value != 0 {
 			return nil, errors.New("an empty tensor")
 		}
+		if value < 190 {
+			value -= min(value, d.darkens[b.session.graph])
+		}
 		if d.wrong {
 			value /= 2
 		}
@@ -254,9 +259,11 @@ type rigConfig struct {
 	auto     bool
 	threads  int               // the default is 2
 	variants map[string][]byte // variants maps the name of each additional model variant to its graph.
-	manifest string            // the default is echoManifest with echoGolden
-	graph    []byte            // graph is the file model.onnx, which the simulated devices do not read.
-	plans    string            // plans is the folder of cached plans. The default is a new one.
+	// variantKeys contains further keys of each variant, as YAML.
+	variantKeys string
+	manifest    string // the default is echoManifest with echoGolden
+	graph       []byte // graph is the file model.onnx, which the simulated devices do not read.
+	plans       string // plans is the folder of cached plans. The default is a new one.
 	// knownDefects lists the pixel values of the product's known defects.
 	knownDefects []byte
 }
@@ -341,7 +348,7 @@ func echoModels(t *testing.T, c rigConfig) *models.Repository {
 		files["spots/1/model.onnx"].Data = c.graph
 	}
 	for name, graph := range c.variants {
-		manifest += fmt.Sprintf("variants: [{name: %s, file: %[1]s.onnx}]\n", name)
+		manifest += fmt.Sprintf("variants: [{name: %s, file: %[1]s.onnx, %s}]\n", name, c.variantKeys)
 		files["spots/1/"+name+".onnx"] = &fstest.MapFile{Data: graph}
 	}
 	files["spots/1/model.yaml"] = &fstest.MapFile{Data: []byte(manifest)}

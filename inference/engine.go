@@ -214,10 +214,14 @@ func (e *Engine) inspect(
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
+	if in.secondLook != nil {
+		return e.inspectTwice(ctx, job, in, standing)
+	}
 	return e.inspectWith(ctx, job, in, standing)
 }
 
-// inspectWith judges a frame with an instance that the caller has acquired, and releases that instance.
+// inspectWith judges a frame with an instance that the caller has acquired, and releases that instance. The error
+// may be errCloseCall if the instance has a secondLook.
 func (e *Engine) inspectWith(
 	ctx context.Context,
 	job inspection.Job,
@@ -245,7 +249,7 @@ func (e *Engine) inspectWith(
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
-	s := newFrameTask(e, in, in.model.dispatch(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
+	s := newFrameTask(e, in, in.dispatch(in.model, opts, followingTiles(opts, in, grid)), &job.Frame, ref)
 	s.reduction = reduction
 	if len(grid.Tiles) > 1 {
 		err = e.inspectTiled(ctx, opts, s, grid)

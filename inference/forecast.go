@@ -1,12 +1,15 @@
 package inference
 
 import (
+	"time"
+
 	"github.com/assay-vision/assay/inference/tiling"
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Forecast estimates how long a frame would take to judge if it arrived now, including all its tiles or regions. Only
-// the image's header is read. A job without an image counts as one sample that needs no decoding.
+// Forecast estimates how long a frame would take to judge if it arrived now, including all its tiles or regions, and
+// its share of the second looks. Only the image's header is read. A job without an image counts as one sample that
+// needs no decoding.
 //
 // The result is zero if no estimate is possible: the recipe is not prepared, its model has not been timed yet, or the
 // image is invalid.
@@ -29,6 +32,17 @@ func (e *Engine) forecast(job *inspection.Job) inspection.Forecast {
 	if in == nil {
 		return inspection.Forecast{}
 	}
+	f := e.forecastLook(job, in)
+	if share := in.secondLookShare(); share > 0 && f.Known() {
+		second := e.forecastLook(job, in.secondLook)
+		f.Takes += time.Duration(share * float64(second.Takes))
+		f.Each += time.Duration(share * float64(second.Each))
+	}
+	return f
+}
+
+// forecastLook is like forecast for a single inspection of the frame with the given instance.
+func (e *Engine) forecastLook(job *inspection.Job, in *instance) inspection.Forecast {
 	opts := taskOptionsOf(job)
 	if in.model == nil {
 		return e.forecastTools(in, opts)
@@ -40,7 +54,7 @@ func (e *Engine) forecast(job *inspection.Job) inspection.Forecast {
 			return inspection.Forecast{}
 		}
 	}
-	return in.model.Forecast(opts, followingTiles(opts, in, grid))
+	return in.forecast(in.model, opts, followingTiles(opts, in, grid))
 }
 
 // Concurrency returns how many frames like the one in job must be in flight to keep this node's devices busy. For

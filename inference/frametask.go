@@ -297,7 +297,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	scores := s.answer.Heatmap
 	if s.locator != nil {
 		view := s.view()
-		if err := view.observationToFrame(&o, job.Recipe.ReportAt); err != nil {
+		if err := view.observationToFrame(&o, job.Recipe.ReportAt-s.in.widestBand); err != nil {
 			return inspection.Judgement{}, err
 		}
 		if scores != nil {
@@ -311,15 +311,19 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	if job.Trial != nil && job.Trial != DiscardTrial {
 		job.Trial.Observation = o
 	}
-	if s.in.model.lighting.IsSet() && showsLighting(&ruling) {
-		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
-	}
 	s.timings.ComputeOutput += time.Since(start)
 	s.engine.observe(job, s.timings)
-	s.engine.observeScore(job, &o, &ruling)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.dispatcher.Device()
 	judgement.Variant = s.dispatcher.Variant()
+	if s.in.secondLook != nil &&
+		s.in.needsSecondLook(job.Recipe, o, &toolGroup{model: s.in.model, dispatcher: s.dispatcher}) {
+		return judgement, errCloseCall
+	}
+	if s.in.model.lighting.IsSet() && showsLighting(&ruling) {
+		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
+	}
+	s.engine.observeScore(job, &o, &ruling)
 	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
 		judgement.Reduced = s.reduction.encode(s.facts)
 	}

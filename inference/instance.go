@@ -36,8 +36,18 @@ type instance struct {
 	// viewOf is set if this instance only borrows a model of another instance, which then counts its jobs.
 	viewOf *instance
 
+	// secondLook is the view that judges close calls with the float graphs. It is nil if no model needs it.
+	secondLook   *instance
+	isSecondLook bool
+	// uncovered says for each graph that must not judge for this recipe why the graph's comparison does not cover it.
+	uncovered map[graphKey]string
+	// widestBand is the largest band of any graph. Detections are kept down to that distance below report_at.
+	widestBand float64
+
 	pins int // pins counts the Prepare calls that have not yet been matched by a Release.
 	jobs int // frames in flight
+	// kept counts the frames that may still need a second look. They are not `jobs`, because those measure the load.
+	kept int
 	// templateUsers is the number of instances that share the references map.
 	templateUsers *int
 }
@@ -85,11 +95,35 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 	return in.recipe, in.ref, nil
 }
 
+// addJob is like acquireInstance for an instance that the caller keeps loaded.
+func (e *Engine) addJob(in *instance) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed {
+		return fmt.Errorf("engine: %w", inspection.ErrClosed)
+	}
+	in.jobs++
+	return nil
+}
+
+// keepInstance keeps an acquired instance loaded beyond its job, until release is called.
+func (e *Engine) keepInstance(in *instance) (release func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	in.kept++
+	return func() { e.countDown(in, &in.kept) }
+}
+
 // releaseInstance marks a job as finished, and frees the instance if it is no longer used.
 func (e *Engine) releaseInstance(in *instance) {
 	in = cmp.Or(in.viewOf, in)
+	e.countDown(in, &in.jobs)
+}
+
+// countDown decrements one of an instance's counters, and frees the instance if it is no longer used.
+func (e *Engine) countDown(in *instance, counter *int) {
 	e.mu.Lock()
-	in.jobs--
+	*counter--
 	idle := e.removeIfUnused(in)
 	e.mu.Unlock()
 	if idle {
@@ -100,7 +134,7 @@ func (e *Engine) releaseInstance(in *instance) {
 // removeIfUnused removes a loaded recipe from the engine once nobody needs it, and reports whether it did. The recipe
 // is needed while frames are in flight (jobs), or a Prepare call has not been released (pins). Engine.mu must be held.
 func (e *Engine) removeIfUnused(in *instance) bool {
-	if in.pins > 0 || in.jobs > 0 || e.instances[in.key] != in {
+	if in.pins > 0 || in.jobs > 0 || in.kept > 0 || e.instances[in.key] != in {
 		return false
 	}
 	delete(e.instances, in.key)
@@ -123,6 +157,9 @@ func (e *Engine) freeInstance(in *instance) {
 		e.releaseModel(l)
 	}
 }
+
+// modelOf returns the model of a tool, or nil. The name "" stands for a recipe without tools.
+func (in *instance) modelOf(tool string) *loadedModel { return cmp.Or(in.model, in.tools[tool]) }
 
 // assignModels sets the fields `model` and `tools` from `models`.
 func (in *instance) assignModels() {

@@ -19,6 +19,8 @@ type metrics struct {
 	steps   *prometheus.HistogramVec
 	padded  prometheus.Counter
 	skipped *prometheus.CounterVec
+
+	secondLooks *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -52,10 +54,18 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			},
 			[]string{"model", "version"},
 		),
+		secondLooks: f.NewCounterVec(
+			prometheus.CounterOpts{
+				Name: "assay_second_looks_total",
+				Help: "Close calls of a faster graph. The outcome is judged if the float graph has judged the frame " +
+					"again, and fallback if that has failed, usually for lack of time.",
+			},
+			[]string{"recipe", "outcome"},
+		),
 	}
 }
 
-// deleteRecipeSeries deletes a recipe's histogram, unless a revision of the recipe is still loaded. e.mu must be held.
+// deleteRecipeSeries deletes a recipe's series, unless a revision of the recipe is still loaded. e.mu must be held.
 func (e *Engine) deleteRecipeSeries(name string) {
 	for _, in := range e.instances {
 		if in.recipe.Name == name {
@@ -63,6 +73,7 @@ func (e *Engine) deleteRecipeSeries(name string) {
 		}
 	}
 	e.metrics.scores.DeleteLabelValues(name)
+	e.metrics.secondLooks.DeletePartialMatch(prometheus.Labels{"recipe": name})
 }
 
 func (m *metrics) step(name string, d time.Duration) {

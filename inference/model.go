@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/device"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -51,14 +50,6 @@ func wrapModel(m *device.Model) *loadedModel {
 		l.agnosticIoU = manifest.NMS.IoU
 	}
 	return l
-}
-
-// dispatch chooses the device that will run the model for a frame. See device.Model.Dispatch.
-func (l *loadedModel) dispatch(opts batch.Options, following batch.Reservation) *device.Dispatcher {
-	if l.audit != nil {
-		return l.audit.Dispatch()
-	}
-	return l.Dispatch(opts, following)
 }
 
 // open returns a model that `how` has opened on the CPU.

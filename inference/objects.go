@@ -45,7 +45,7 @@ func (f *toolFrame) runObjects(ctx context.Context) {
 		tasks = append(tasks, own...)
 	}
 	groups := groupTasks(tasks, f.opts)
-	release := reserveGroups(groups)
+	release := f.in.reserveGroups(groups)
 	defer release()
 	f.regions = append(f.regions, tasks...)
 	f.groups = append(f.groups, groups...)

@@ -115,6 +115,7 @@ func (e *Engine) prepareSources(
 		e.freeInstance(in)
 		return inspection.ModelRef{}, err
 	}
+	in.planSecondLooks()
 	e.warnAliasingForRecipe(in)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -199,8 +200,10 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 		in.recipe = r
 		in.pins = 1
 		in.jobs = 0
+		in.kept = 0
 		in.objectLoads = &objectLoads{}
 		in.triedDefects = triedImages{}
+		in.planSecondLooks()
 		*in.templateUsers++
 		for _, l := range in.models {
 			l.refs++

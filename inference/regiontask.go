@@ -315,7 +315,7 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 	o.InputPixel = inputPixel(t.place)
 	o.TruncationScore = t.answer.TruncatedAt
 	o.Lighting = t.lighting
-	err = t.view().observationToFrame(o, t.frame.in.recipe.ReportAt)
+	err = t.view().observationToFrame(o, t.frame.in.recipe.ReportAt-t.frame.in.widestBand)
 	o.Completed = err == nil
 	t.timings.ComputeOutput = time.Since(from)
 	return err

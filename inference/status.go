@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
 )
 
 // State is a model's loading state.
@@ -30,12 +31,14 @@ type Status struct {
 	Device string // the current device, such as cpu, cuda:0, webgpu:0 or openvino:GPU
 	// Devices lists all devices that share the model's load, starting with Device.
 	Devices []string
+	// Graph names the variant that Device runs, and GraphReason says why. Both are empty for a version without variants.
+	Graph, GraphReason string
 	// Fallbacks lists the configured devices and batch sizes that the model cannot use, with reasons.
 	Fallbacks []string
 	// CPUOperators lists the types of the operators that the provider of Device leaves to the CPU.
 	CPUOperators []string
-	// RejectedVariants has a message for each model variant that is unproven or wrong on this device. The message
-	// includes the reason and a remedy.
+	// RejectedVariants has a message for each model variant that is unproven or wrong on this device, and for each
+	// recipe that cannot use Graph. The message includes the reason and a remedy.
 	RejectedVariants []string
 	Message          string
 	// BatchSizes lists the batch sizes in use. It is [1] if the graph does not support batching, whatever the manifest
@@ -57,10 +60,18 @@ func (e *Engine) Models() []Status {
 	defer e.mu.Unlock()
 	out := make([]Status, 0, len(e.states))
 	recipes := map[*loadedModel][]inspection.RecipeRef{}
+	uncovered := map[*loadedModel][]string{}
 	for _, in := range e.instances {
 		for i, l := range in.models {
-			if in.pins > 0 && slices.Index(in.models, l) == i {
-				recipes[l] = append(recipes[l], in.recipe.Ref())
+			if in.pins == 0 || slices.Index(in.models, l) != i {
+				continue
+			}
+			recipes[l] = append(recipes[l], in.recipe.Ref())
+			if graph := l.Graph(); in.uncovered[graphKey{l, graph}] != "" {
+				uncovered[l] = append(uncovered[l], fmt.Sprintf(
+					"graph %s is not used for recipe %s, because %s; %s runs instead: run assay models optimize again",
+					graph, in.recipe.Name, in.uncovered[graphKey{l, graph}], models.DefaultVariant,
+				))
 			}
 		}
 	}
@@ -68,6 +79,8 @@ func (e *Engine) Models() []Status {
 		c := *s
 		if l := e.loaded[digest]; l != nil {
 			l.describe(&c)
+			slices.Sort(uncovered[l])
+			c.RejectedVariants = append(c.RejectedVariants, slices.Compact(uncovered[l])...)
 		}
 		c.Recipes = recipes[e.loaded[digest]]
 		slices.SortFunc(c.Recipes, func(a, b inspection.RecipeRef) int {
@@ -86,6 +99,10 @@ func (l *loadedModel) describe(s *Status) {
 	d := l.Describe()
 	s.Device = d.Devices[0]
 	s.Devices = d.Devices
+	if d.GraphReason != "" {
+		s.Graph = d.Graph
+		s.GraphReason = d.GraphReason
+	}
 	s.Fallbacks = d.Fallbacks
 	s.BatchSizes = d.BatchSizes
 	s.CPUOperators = d.CPUOperators

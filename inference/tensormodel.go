@@ -208,7 +208,7 @@ func (s *TensorModel) run(ctx context.Context, task *tensorTask) error {
 	}
 	task.batched = s.batched
 	opts := batch.Options{Priority: inspection.PriorityBulk}
-	return s.model.dispatch(opts, batch.Reservation{}).Do(ctx, opts, task)
+	return s.model.Dispatch(opts, batch.Reservation{}).Do(ctx, opts, task)
 }
 
 // tensorTask is the Task that runs one sample of an Infer request.

@@ -29,6 +29,9 @@ type tiledFrame struct {
 	// parts lists, for each tile, the detections at the tile's border that are too small to report. They may be pieces
 	// of a larger defect that continues in the next tile.
 	parts [][]decode.Fragment
+	// faintLogs and faintParts are like logs and parts, for the scores within the widest band below report_at.
+	faintLogs  [][]inspection.Candidate
+	faintParts [][]decode.Fragment
 	// unlisted contains, for each tile, the highest score that an unreported detection could have. A model with a
 	// fixed-size output drops its weakest detections when that output is full. The value is 0 if the output was not
 	// full.
@@ -125,6 +128,8 @@ func newTiledFrame(s *frameTask, opts batch.Options, g tiling.Grid) *tiledFrame 
 		stitcher:    tiling.NewStitcher(g),
 		logs:        make([][]inspection.Candidate, n),
 		parts:       make([][]decode.Fragment, n),
+		faintLogs:   make([][]inspection.Candidate, n),
+		faintParts:  make([][]decode.Fragment, n),
 		unlisted:    make([]float64, n),
 		tileTimings: make([]inspection.Timings, n),
 	}
@@ -189,6 +194,13 @@ func (f *tiledFrame) mergeTiles() (err error) {
 	if f.answer.Candidates, err = tiling.Merge(f.grid, f.logs, f.parts); err != nil {
 		return err
 	}
+	// Faint detections only reveal close calls. They are merged apart from the others, because a faint box could
+	// otherwise absorb a defect that a tile border has cut, and so change its size.
+	faint, err := tiling.Merge(f.grid, f.faintLogs, f.faintParts)
+	if err != nil {
+		return err
+	}
+	f.answer.Candidates = append(f.answer.Candidates, faint...)
 	f.answer.TruncatedAt = slices.Max(f.unlisted)
 	if f.answer.Heatmap, err = f.stitcher.Map(); err != nil {
 		return err
@@ -265,8 +277,8 @@ func (t *tileTask) Fill(worker int, slots [][]byte) error {
 	return nil
 }
 
-// Read implements Task. It stores the tile's detections for merging. Detections that score below the recipe's report_at
-// are dropped now, because there can be very many.
+// Read implements Task. It stores the tile's detections for merging. Detections that score too low even for a close
+// call are dropped now, because there can be very many.
 func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) error {
 	f := t.frame
 	spent := &f.tileTimings[t.index]
@@ -292,13 +304,28 @@ func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) erro
 	}
 	f.distributions[t.index] = answer.Distribution
 	f.unlisted[t.index] = answer.TruncatedAt
-	f.logs[t.index] = slices.DeleteFunc(answer.Candidates,
-		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt })
-	f.parts[t.index] = slices.DeleteFunc(answer.Fragments, func(p decode.Fragment) bool {
-		return p.Score < f.in.recipe.ReportAt
-	})
+	f.logs[t.index], f.faintLogs[t.index] = splitAtReportAt(f.in, answer.Candidates,
+		func(c inspection.Candidate) float64 { return c.Score })
+	f.parts[t.index], f.faintParts[t.index] = splitAtReportAt(f.in, answer.Fragments,
+		func(p decode.Fragment) float64 { return p.Score })
 	spent.ComputeOutput = time.Since(from)
 	return nil
+}
+
+// splitAtReportAt returns the detections that reach the recipe's report_at, and the faint ones that miss it by at most
+// the widest band. It reuses the memory of `all`.
+func splitAtReportAt[D any](in *instance, all []D, scoreOf func(D) float64) (reported, faint []D) {
+	reported = all[:0]
+	for _, d := range all {
+		switch score := scoreOf(d); {
+		case score < in.recipe.ReportAt-in.widestBand:
+		case score < in.recipe.ReportAt:
+			faint = append(faint, d)
+		default:
+			reported = append(reported, d)
+		}
+	}
+	return reported, faint
 }
 
 // Release implements Task.

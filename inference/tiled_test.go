@@ -314,7 +314,7 @@ func TestTileHeatmapsAreStitched(t *testing.T) {
 	in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
 	in.model.Decoder = heatmapDecoder{in.model.Decoder}
 	in.jobs++
-	smp := newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference)
+	smp := newFrameTask(e, in, in.model.Dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference)
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.inspectTiled(context.Background(), batch.Options{}, smp, g))
@@ -335,7 +335,7 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	mustSucceed(t, err)
 	mustSucceed(t, e.tileSlots.Acquire(t.Context(), batch.Options{Priority: j.Priority}, nil))
 	f := newTiledFrame(
-		newFrameTask(e, in, in.model.dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference),
+		newFrameTask(e, in, in.model.Dispatch(batch.Options{}, batch.Reservation{}), &j.Frame, noReference),
 		batch.Options{},
 		g,
 	)

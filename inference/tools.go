@@ -110,7 +110,7 @@ func (e *Engine) forecastTools(in *instance, opts batch.Options) inspection.Fore
 		if following := g.opts.ReservationOf(g.opts.Following); g.model == nil {
 			f = e.devices.CPU().Forecast(batch.NoModel, g.opts, following)
 		} else {
-			f = g.model.Forecast(g.opts, following)
+			f = in.forecast(g.model, g.opts, following)
 		}
 		if !f.Known() {
 			return f
@@ -145,7 +145,7 @@ func (e *Engine) inspectTools(
 	for _, g := range f.groups {
 		g.opts.Continues = len(f.objectSets) > 0
 	}
-	endReservations := reserveGroups(f.groups)
+	endReservations := in.reserveGroups(f.groups)
 	defer endReservations()
 	if err := e.tileSlots.Acquire(ctx, f.opts, f.latestAdmission); err != nil {
 		e.metrics.batches.CountRejection(job.Priority, err)
@@ -185,11 +185,11 @@ func (e *Engine) inspectTools(
 
 // reserveGroups chooses a device for each model, and reserves time on that device for the model's regions. The returned
 // function cancels the reservations.
-func reserveGroups(groups []*toolGroup) (release func()) {
+func (in *instance) reserveGroups(groups []*toolGroup) (release func()) {
 	var releases []func()
 	for _, g := range groups {
 		if g.model != nil {
-			g.dispatcher = g.model.dispatch(g.opts, g.opts.ReservationOf(g.opts.Following))
+			g.dispatcher = in.dispatch(g.model, g.opts, g.opts.ReservationOf(g.opts.Following))
 			g.opts.Reservation, release = g.dispatcher.Reserve(g.opts.ReservationOf(len(g.regions)))
 			releases = append(releases, release)
 		}
@@ -334,15 +334,18 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	if ruling.Heatmap, err = encodeHeatmap(f.heatmap(ruling.Regions)); err != nil {
 		return inspection.Judgement{}, err
 	}
-	if showsLighting(&ruling) {
-		f.observeLighting(&job.Frame, start)
-	}
 	timings.ComputeOutput += time.Since(start)
 	f.engine.observe(job, timings)
-	f.engine.observeScore(job, &o, &ruling)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
 	j.Variant = f.variants()
+	if f.in.secondLook != nil && f.in.needsSecondLook(job.Recipe, o, f.groups...) {
+		return j, errCloseCall
+	}
+	if showsLighting(&ruling) {
+		f.observeLighting(&job.Frame, start)
+	}
+	f.engine.observeScore(job, &o, &ruling)
 	if ruling.Verdict == inspection.Pass { // A frame that did not pass is always stored whole.
 		j.Reduced = f.reduce()
 	}

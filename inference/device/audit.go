@@ -54,7 +54,7 @@ func (a *Audit) Dispatch() *Dispatcher {
 	cpu := a.model.cpu.dependable()
 	r := &auditReplica{cpuReplica: cpu, audit: a}
 	r.bytes = replicaState{device: cpu.device, graph: cpu.graph, specs: a.model.byteSpecs}
-	return &Dispatcher{model: a.model, replica: r}
+	return &Dispatcher{model: a.model, replica: r, standby: cpu}
 }
 
 // auditReplica stages samples as if for an accelerator, but runs them on the CPU.

@@ -18,6 +18,7 @@ import (
 type Dispatcher struct {
 	model       *Model
 	replica     replica
+	standby     *cpuReplica // standby takes over after a failure.
 	failedOver  atomic.Bool
 	accelerated atomic.Bool // accelerated is true if an accelerator has answered for a sample.
 }
@@ -26,15 +27,15 @@ type Dispatcher struct {
 // remaining tiles, if any.
 func (m *Model) Dispatch(opts batch.Options, following batch.Reservation) *Dispatcher {
 	if len(m.placement.Load().onLanes) == 0 {
-		return &Dispatcher{model: m, replica: m.onCPU()}
+		return &Dispatcher{model: m, replica: m.onCPU(), standby: m.cpu.dependable()}
 	}
-	r, _ := m.chooseReplica(opts, following)
-	return &Dispatcher{model: m, replica: r}
+	r, _ := m.chooseReplica(m.activeReplicas(), opts, following)
+	return &Dispatcher{model: m, replica: r, standby: m.cpu.dependable()}
 }
 
 // Forecast estimates when the device that Dispatch would choose would finish a frame.
 func (m *Model) Forecast(opts batch.Options, following batch.Reservation) inspection.Forecast {
-	_, f := m.chooseReplica(opts, following)
+	_, f := m.chooseReplica(m.activeReplicas(), opts, following)
 	return f
 }
 
@@ -42,10 +43,11 @@ func (m *Model) Forecast(opts batch.Options, following batch.Reservation) inspec
 // is busy, it picks the device that would finish first. The CPU takes work from an accelerator only if a CPU worker is
 // free. A device that has never been timed counts as the fastest, so that it gets a frame to time.
 func (m *Model) chooseReplica(
+	active []replica,
 	opts batch.Options,
 	following batch.Reservation,
 ) (best replica, forecast inspection.Forecast) {
-	for i, r := range m.activeReplicas() {
+	for i, r := range active {
 		f, idle := r.forecast(opts, following)
 		if i == 0 && idle {
 			return r, f
@@ -100,10 +102,13 @@ func (t *Dispatcher) Device() string {
 // Variant returns the name of the graph that finished the frame.
 func (t *Dispatcher) Variant() string {
 	if t.failedOver.Load() {
-		return t.model.cpu.dependable().graph
+		return t.standby.graph
 	}
-	return t.replica.state().graph
+	return t.PlannedVariant()
 }
+
+// PlannedVariant returns the name of the graph that began the frame.
+func (t *Dispatcher) PlannedVariant() string { return t.replica.state().graph }
 
 // Do runs a task on the dispatcher's device, like batch.Batcher.Do. opts.Reservation, if set, must come from Reserve.
 func (t *Dispatcher) Do(ctx context.Context, opts batch.Options, task batch.Task) error {

@@ -177,7 +177,7 @@ func (r *laneReplica) runOrFailOver(
 	}
 	onCPU := opts.OfFrame()
 	onCPU.ModelName = opts.ModelName
-	_, err := t.runStaged(ctx, r.model.cpu.dependable(), onCPU, task, slots)
+	_, err := t.runStaged(ctx, t.standby, onCPU, task, slots)
 	onlyThisSample := deviceErr != nil && r.live.Err() == nil && !errors.Is(deviceErr, inspection.ErrClosed)
 	if err == nil && onlyThisSample && r.failures.add(deviceErr) == 1 {
 		r.model.logOn(r.device).Warn(

@@ -28,6 +28,8 @@ type Model struct {
 
 	// GoldenSizes lists the sizes of the golden set's images, once the model is open.
 	GoldenSizes []image.Point
+	// SecondLooks has an entry for each graph that may run here and needs the float graph beside it. Open sets it.
+	SecondLooks map[string]models.SecondLook
 
 	pool    *Pool
 	setStep func(what string)
@@ -41,8 +43,10 @@ type Model struct {
 	forTensors bool
 	refs       int // guarded by Pool.mu
 
-	cpu       *cpuReplica // cpu runs the variant that is fastest on the CPU.
-	placement atomic.Pointer[placement]
+	cpu *cpuReplica // cpu runs the variant that is fastest on the CPU.
+	// floatOnCPU is nil if SecondLooks is empty. Otherwise it is `cpu`, its standby, or one of otherCPUGraphs.
+	floatOnCPU *cpuReplica
+	placement  atomic.Pointer[placement]
 	// hasDefect is true once the golden set or `defects` has a sample on which an accelerator can show that it sees
 	// defects.
 	hasDefect atomic.Bool
@@ -106,8 +110,14 @@ func (p *Pool) NewModel(source *models.Model, onStep func(what string)) (*Model,
 func (m *Model) Open(ctx context.Context) (err error) {
 	m.pool.loading.Lock()
 	defer m.pool.loading.Unlock()
-	if m.cpu, err = m.pool.openPlanned(ctx, m); err == nil && m.cpu.profile != nil {
+	if m.cpu, err = m.pool.openPlanned(ctx, m); err != nil {
+		return err
+	}
+	if m.cpu.profile != nil {
 		m.rates[m.cpu.device] = m.cpu.profile.plan.Choice.Throughput.Rate()
+	}
+	if err = m.pool.addFloatOnCPU(ctx, m); err != nil {
+		m.Close()
 	}
 	return err
 }
@@ -192,6 +202,9 @@ func (m *Model) Memory() inspection.MemoryCost {
 		cost.Own += standby.memory().Own
 		cost.Shared = standby.memory().Shared
 	}
+	if float := m.floatOnCPU; float != nil && float != m.cpu.dependable() {
+		cost.Own += float.memory().Own
+	}
 	return cost
 }
 
@@ -209,6 +222,7 @@ func (m *Model) Concurrency() int {
 type Description struct {
 	Devices      []string // Devices lists all devices that share the model's load, the preferred one first.
 	Graph        string   // Graph names the variant that they run.
+	GraphReason  string   // GraphReason says why Graph runs. It is empty if the version has no variants.
 	BatchSizes   []int
 	CPUOperators []string // CPUOperators lists the operators that the first device's provider leaves to the CPU.
 	// Fallbacks lists the configured devices and batch sizes that the model cannot use, with reasons.
@@ -216,6 +230,9 @@ type Description struct {
 	Rejected  []plan.RejectedVariant // Rejected lists the variants that must not run on the first device.
 	Drift     string                 // Drift is a warning if the run times differ from the profiled ones.
 }
+
+// Graph returns the name of the variant that the model's preferred device runs now.
+func (m *Model) Graph() string { return m.activeReplicas()[0].state().graph }
 
 // Describe returns the model's current devices, batch sizes and warnings.
 func (m *Model) Describe() (d Description) {
@@ -232,6 +249,7 @@ func (m *Model) Describe() (d Description) {
 	running := active[0].state()
 	d.Fallbacks = append(d.Fallbacks, running.fallbacks...)
 	d.Graph = running.graph
+	d.GraphReason = m.graphReason(running)
 	d.BatchSizes = active[0].queued().BatchSizes()
 	d.CPUOperators = running.cpuOperators
 	d.Rejected = running.rejected

@@ -2,6 +2,7 @@ package device
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -61,8 +62,13 @@ func (m *Model) variantsOnCPU() []string {
 // variantsOn returns the variants that are worth trying on an accelerator. On WebGPU and CUDA, int8 variants are left
 // out unless there is no other choice. These providers run quantisation operators on the CPU or in floating point, so
 // int8 would be both slower and less accurate.
+//
+// A variant with a second look runs only on the CPU, because even a few percent of an accelerator's frames would be
+// more than the CPU's float graph could judge.
 func (m *Model) variantsOn(d *accelerator) []string {
-	variants := m.runnableOn(d.Device, m.variants)
+	variants := slices.DeleteFunc(m.runnableOn(d.Device, m.variants), func(variant string) bool {
+		return !variantOf(m.Source, variant).SecondLook.IsZero()
+	})
 	if d.Provider != "webgpu" && d.Provider != "cuda" {
 		return variants
 	}
@@ -106,6 +112,28 @@ func (m *Model) likelyFastest() string {
 		return variants[i]
 	}
 	return m.preferredVariant()
+}
+
+// graphReason says why a replica runs its graph, and when the float graph decides instead.
+func (m *Model) graphReason(running *replicaState) string {
+	variants := m.Source.Manifest.Variants
+	if len(variants) == 0 {
+		return ""
+	}
+	reasons := []string{"it is the first graph that works on " + running.device.ID}
+	if running.profile != nil {
+		reasons[0] = "it is the fastest graph that works on " + running.device.ID
+	}
+	if band := m.SecondLooks[running.graph].Band; band > 0 {
+		reasons = append(reasons, fmt.Sprintf("graph %s decides if a score is within %g of a threshold",
+			models.DefaultVariant, band))
+	}
+	for _, v := range variants {
+		if err := v.RunsOn(running.device.Device); err != nil && running.device == &m.pool.cpu.device {
+			reasons = append(reasons, strings.TrimPrefix(err.Error(), inspection.ErrUnavailable.Error()+": "))
+		}
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // graphTraits says what a graph's operators mean for the choice of its device and batch sizes.
