@@ -29,7 +29,13 @@ func (g gateModels) Variants(model inspection.ModelRef) (all []replay.Variant) {
 	}
 	for _, v := range m.Manifest.Variants {
 		if m.Manifest.CanProveVariant(v.Name) {
-			all = append(all, replay.Variant{Model: model, Name: v.Name, Runtime: v.Runtime, Precision: v.Precision})
+			all = append(all, replay.Variant{
+				Model:     model,
+				Name:      v.Name,
+				Runtime:   v.Runtime,
+				Precision: v.Precision,
+				Band:      v.SecondLook.Band,
+			})
 		}
 	}
 	if all != nil {

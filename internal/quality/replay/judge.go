@@ -51,11 +51,14 @@ type sides struct {
 	// loading failed with baselineErr.
 	draft, baseline draft.ResolvedRecipe
 	baselineErr     error
-	ofFilter        bool
-	forCollection   bool
-	learned         LearnedImages
-	unload          []func()
-	turns           atomic.Int64 // turns counts the images so far, in order to select a sample for timing.
+	// variant is the draft's only graph, or zero. If it has a band, float is the draft with the float graph instead.
+	variant       Variant
+	float         draft.ResolvedRecipe
+	ofFilter      bool
+	forCollection bool
+	learned       LearnedImages
+	unload        []func()
+	turns         atomic.Int64 // turns counts the images so far, in order to select a sample for timing.
 }
 
 // load returns the two sides that a replay compares: the draft and the active recipe. It loads them on first use.
@@ -251,9 +254,9 @@ func (r *runner) compareImage(
 	im *ReplayImage,
 	image inspection.Image,
 ) error {
-	draft, err := r.inspect(ctx, with.draft, im, image)
+	draft, err := r.inspectDraft(ctx, with, im, image)
 	if errors.Is(err, inspection.ErrReduced) && im.Item != "" && with.baseline.Recipe != nil {
-		if _, now := r.inspect(ctx, with.baseline, im, image); errors.Is(now, inspection.ErrReduced) {
+		if _, now := r.inspect(ctx, with.baseline, im, image, nil); errors.Is(now, inspection.ErrReduced) {
 			return fmt.Errorf("%w; %w", err, errOutdated)
 		}
 	}
@@ -268,7 +271,7 @@ func (r *runner) compareImage(
 	case with.baseline.Same(with.draft):
 		im.Baseline = im.Draft
 	case with.baseline.Recipe != nil:
-		baseline, err := r.inspect(ctx, with.baseline, im, image)
+		baseline, err := r.inspect(ctx, with.baseline, im, image, nil)
 		if errors.Is(err, inspection.ErrReduced) {
 			im.Problem = "the active revision cannot judge: " + err.Error()
 			break
@@ -323,12 +326,13 @@ func (s *Service) read(
 }
 
 // inspect judges an image as production would, but without a deadline. An unusable image is not an error: it gets the
-// verdict UNDETERMINED. Errors are returned only for failures that are worth retrying.
+// verdict UNDETERMINED. Errors are returned only for failures that are worth retrying. trial may be nil.
 func (s *Service) inspect(
 	ctx context.Context,
 	with draft.ResolvedRecipe,
 	im *ReplayImage,
 	image inspection.Image,
+	trial *inspection.Trial,
 ) (j inspection.Judgement, err error) {
 	job := inspection.Job{
 		Frame:    im.frame(with.Recipe.Name, image),
@@ -336,6 +340,7 @@ func (s *Service) inspect(
 		Model:    with.Model,
 		Priority: inspection.PriorityBulk,
 		Repeated: im.Repeated && !with.Recipe.Image.AllowRepeated,
+		Trial:    trial,
 	}
 	if im.Item != "" {
 		job.Recipe = matchingOnlyStated(*with.Recipe)

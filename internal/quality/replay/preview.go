@@ -102,7 +102,7 @@ func (s *Service) countReduced(ctx context.Context, req Request, sum *assayv1.Pr
 			sum.Unjudged += int32(g.frames)
 			continue
 		}
-		_, err = s.inspect(ctx, draft, &g.example, image)
+		_, err = s.inspect(ctx, draft, &g.example, image, nil)
 		image.Data.Release()
 		if errors.Is(err, inspection.ErrReduced) {
 			sum.Unjudged += int32(g.frames)

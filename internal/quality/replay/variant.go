@@ -8,16 +8,19 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/models"
 )
 
-// Variant is one graph of a model version. A replay with a Variant judges with that graph alone, on the nodes that can
+// Variant is one graph of a model version. A replay with a Variant judges with that graph, on the nodes that can
 // run it. Any other replay uses whichever graph each node has chosen.
 type Variant struct {
 	Model     inspection.ModelRef `json:"model"`
 	Name      string              `json:"name"`
 	Runtime   models.Runtime      `json:"runtime,omitempty"`
 	Precision models.Precision    `json:"precision,omitempty"`
+	// Band is models.SecondLook.Band. Within it, the float graph judges an image again, as it does in production.
+	Band float64 `json:"band,omitempty"`
 }
 
 // String returns a text such as "graph int8 of model pcb@2".
@@ -47,19 +50,66 @@ func (r Replay) GraphIsRejected() bool {
 }
 
 // useVariant makes the draft's side judge with one graph.
-func (r *runner) useVariant(ctx context.Context, s *sides, v Variant) error {
-	recipe := s.draft.Recipe
-	model, err := r.deps.Variants.PrepareVariant(ctx, recipe, s.draft.Model.Version, v.Model, v.Name)
+func (r *runner) useVariant(ctx context.Context, s *sides, v Variant) (err error) {
+	if v.Band > 0 {
+		if s.float, err = r.withGraph(ctx, s, v.Model, models.DefaultVariant); err != nil {
+			return err
+		}
+	}
+	s.variant = v
+	s.draft, err = r.withGraph(ctx, s, v.Model, v.Name)
 	if _, isCoarse := errors.AsType[*models.ScoreStepError](err); isCoarse ||
 		errors.Is(err, inspection.ErrGolden) || errors.Is(err, inspection.ErrUnavailable) {
 		return fmt.Errorf("%w: node %s: %w", errGraphRejected, r.deps.Node, err)
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// withGraph returns the draft with one graph of a model, which stays loaded until s is freed.
+func (r *runner) withGraph(
+	ctx context.Context,
+	s *sides,
+	model inspection.ModelRef,
+	graph string,
+) (_ draft.ResolvedRecipe, err error) {
+	with := s.draft
+	if with.Model, err = r.deps.Variants.PrepareVariant(
+		ctx,
+		with.Recipe,
+		with.Model.Version,
+		model,
+		graph,
+	); err == nil {
+		s.unload = append(s.unload, func() { r.deps.Variants.Release(with.Recipe, with.Model) })
 	}
-	s.draft.Model = model
-	s.unload = append(s.unload, func() { r.deps.Variants.Release(recipe, model) })
-	return nil
+	return with, err
+}
+
+// inspectDraft judges an image with the draft. The float graph decides a variant's close calls, because the gate would
+// otherwise object to a defect that no node would pass.
+func (r *runner) inspectDraft(
+	ctx context.Context,
+	with *sides,
+	im *ReplayImage,
+	image inspection.Image,
+) (inspection.Judgement, error) {
+	v := with.variant
+	if v.Band == 0 {
+		return r.inspect(ctx, with.draft, im, image, nil)
+	}
+	recipe := with.draft.Recipe
+	bandOf := func(tool string) float64 {
+		if s := recipe.Tool(tool).Model; s.Name == v.Model.Name && (s.Version == "" || s.Version == v.Model.Version) {
+			return v.Band
+		}
+		return 0
+	}
+	var trial inspection.Trial
+	j, err := r.inspect(ctx, with.draft, im, image, &trial)
+	if err != nil || !recipe.NeedsSecondLook(trial.Observation, bandOf) {
+		return j, err
+	}
+	return r.inspect(ctx, with.float, im, image, nil)
 }
 
 // rejection records that this node does not accept a replay's graph.
