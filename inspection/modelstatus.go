@@ -70,6 +70,9 @@ type ModelStatus struct {
 	Devices     []string // IDs of the devices that run the model, preferred device first
 	// CPUOperators lists the types of the operators that the preferred device's provider leaves to the CPU.
 	CPUOperators []string
+	// Graph names the variant that the preferred device runs, and GraphReason says why. Both are empty unless the
+	// version has variants and is loaded.
+	Graph, GraphReason string
 	// Added is the revision that added the version. It is zero for a folder that the plant has not accepted.
 	Added ConfigRevision
 }

@@ -16808,6 +16808,12 @@ components:
           items:
             type: string
           description: The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU.
+        graph:
+          type: string
+          description: The graph that the preferred device runs, such as default or int8. Empty unless the version has variants and is loaded. The message names the recipes that run the graph default instead.
+        graphReason:
+          type: string
+          description: Says why that graph runs, and when the graph default takes a second look.
       description: One version of a model.
       required:
         - ref
@@ -16823,6 +16829,8 @@ components:
         - devices
         - added
         - cpuOperators
+        - graph
+        - graphReason
     ModelInput:
       type: object
       properties:
@@ -17331,6 +17339,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/OptimizationCandidate'
+          description: Empty if the version has its variant already, which a note then says.
         recipes:
           type: array
           items:
@@ -17382,17 +17391,34 @@ components:
         time:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
-          description: Like Optimization.float_time. It is absent if the candidate was dropped before it ran.
+          description: Like Optimization.float_time, including the second looks. It is absent if the candidate was dropped before it ran.
           example: 1.5s
           nullable: true
         largestChange:
           type: number
-          description: The largest change of a defect's score, from 0 to 1.
+          description: The largest change of a score that can decide a verdict, from 0 to 1.
           format: double
         scores:
           type: integer
           description: The number of scores that were compared.
           format: int32
+        band:
+          type: number
+          description: The float graph judges an image again if one of its scores lies within this distance of a threshold.
+          format: double
+        secondLookShare:
+          type: number
+          description: The share of frames that need such a second look, from 0 to 1, if 95 parts in 100 are good.
+          format: double
+        badParts:
+          type: integer
+          description: The number of bad parts that have tested the candidate, under the recipe that has the fewest.
+          format: int32
+        wrongImages:
+          type: array
+          items:
+            type: string
+          description: The names of the images on which the candidate loses a defect, or newly stops a good part.
       description: A graph that was tried.
       required:
         - variant
@@ -17401,6 +17427,10 @@ components:
         - time
         - largestChange
         - scores
+        - band
+        - secondLookShare
+        - badParts
+        - wrongImages
     OptimizeModelRequest:
       type: object
       properties:

@@ -213,11 +213,15 @@ func fromState(s state) *assayv1.Optimization {
 
 func fromCandidate(c proof.Candidate) *assayv1.OptimizationCandidate {
 	m := &assayv1.OptimizationCandidate{
-		Variant:       c.Variant.Name,
-		Precision:     string(c.Variant.Precision),
-		Time:          fromTime(c.Time),
-		LargestChange: c.LargestChange,
-		Scores:        proto.FromInt(c.Scores),
+		Variant:         c.Variant.Name,
+		Precision:       string(c.Variant.Precision),
+		Time:            fromTime(c.Time),
+		LargestChange:   c.LargestChange,
+		Scores:          proto.FromInt(c.Scores),
+		Band:            c.Variant.SecondLook.Band,
+		SecondLookShare: c.Variant.SecondLook.Share,
+		BadParts:        proto.FromInt(c.BadParts),
+		WrongImages:     c.WrongImages,
 	}
 	if !c.Dropped.IsZero() {
 		m.Dropped = proto.FromProblem(c.Dropped)

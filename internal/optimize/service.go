@@ -145,7 +145,8 @@ func describe(base inspection.ModelRef, report proof.Report) string {
 	var kept []string
 	for _, c := range report.Candidates {
 		if c.Dropped.IsZero() {
-			kept = append(kept, fmt.Sprintf("%s (scores change by up to %.3f)", c.Variant.Precision, c.LargestChange))
+			kept = append(kept, fmt.Sprintf("%s (scores change by up to %.3f, second look within %g)",
+				c.Variant.Precision, c.LargestChange, c.Variant.SecondLook.Band))
 		}
 	}
 	return fmt.Sprintf("version %s, optimised with %s", base.Version, strings.Join(kept, " and "))

@@ -7601,6 +7601,10 @@ export interface components {
             added: components["schemas"]["Revision"] | null;
             /** @description The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU. */
             cpuOperators: string[];
+            /** @description The graph that the preferred device runs, such as default or int8. Empty unless the version has variants and is loaded. The message names the recipes that run the graph default instead. */
+            graph: string;
+            /** @description Says why that graph runs, and when the graph default takes a second look. */
+            graphReason: string;
         };
         /** @description One input tensor of a model. */
         ModelInput: {
@@ -7910,6 +7914,7 @@ export interface components {
              * @example 1.5s
              */
             floatTime: string | null;
+            /** @description Empty if the version has its variant already, which a note then says. */
             candidates: components["schemas"]["OptimizationCandidate"][];
             /** @description The recipes under which the candidates were compared with the float graph. */
             recipes: components["schemas"]["ComparedRecipe"][];
@@ -7933,13 +7938,13 @@ export interface components {
             /** @description Why the candidate was dropped. It is absent if the candidate is in the new version. */
             dropped: components["schemas"]["Problem"] | null;
             /**
-             * @description Like Optimization.float_time. It is absent if the candidate was dropped before it ran.
+             * @description Like Optimization.float_time, including the second looks. It is absent if the candidate was dropped before it ran.
              * @example 1.5s
              */
             time: string | null;
             /**
              * Format: double
-             * @description The largest change of a defect's score, from 0 to 1.
+             * @description The largest change of a score that can decide a verdict, from 0 to 1.
              */
             largestChange: number;
             /**
@@ -7947,6 +7952,23 @@ export interface components {
              * @description The number of scores that were compared.
              */
             scores: number;
+            /**
+             * Format: double
+             * @description The float graph judges an image again if one of its scores lies within this distance of a threshold.
+             */
+            band: number;
+            /**
+             * Format: double
+             * @description The share of frames that need such a second look, from 0 to 1, if 95 parts in 100 are good.
+             */
+            secondLookShare: number;
+            /**
+             * Format: int32
+             * @description The number of bad parts that have tested the candidate, under the recipe that has the fewest.
+             */
+            badParts: number;
+            /** @description The names of the images on which the candidate loses a defect, or newly stops a good part. */
+            wrongImages: string[];
         };
         OptimizeModelRequest: {
             /** @description Empty: the active version. */

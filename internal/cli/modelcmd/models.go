@@ -99,6 +99,9 @@ func printModelTable(a *cli.App, models []*assayv1.Model) error {
 		if text := m.GetDescription(); text != "" {
 			notes.Add(name, "made for: "+text)
 		}
+		if graph := m.GetGraph(); graph != "" {
+			notes.Add(name, "runs graph "+graph+": "+m.GetGraphReason())
+		}
 		if operators := m.GetCpuOperators(); len(operators) > 0 {
 			notes.Add(name, "operators left to the CPU: "+strings.Join(operators, ", "))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/upload"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/internal/teach/layout"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -23,8 +24,9 @@ import (
 const optimizeHelp = `Make a faster version of an imported model, and prove that it judges like the float graph.
 
 The node needs OpenVINO. It tries bfloat16 and an int8 graph, and compares each with the float graph under every
-recipe that uses the model. The candidates that pass become a new version, in a draft. Nothing changes on the line
-until you release that draft. The exit status is 3 if every candidate is dropped.
+recipe that uses the model. Near a threshold, the float graph takes a second look, and its answer counts. The
+candidates that then lose no defect, and are still faster, become a new version, in a draft. Nothing changes on the
+line until you release that draft. The exit status is 3 if every candidate is dropped.
 
 The comparison needs at least 10 bad and 20 good images. For int8, give more, with at least two of each class that can
 stop a part. Without folders, the images come from the collections of the model's products. Images from folders are
@@ -92,7 +94,7 @@ func (o *optimizer) run(ctx context.Context, paths []string) error {
 	default:
 		err = printOptimization(o.App, result)
 	}
-	if err == nil && result.GetDraft() == "" {
+	if err == nil && result.GetDraft() == "" && len(result.GetCandidates()) > 0 {
 		return &cli.CheckError{Reason: "every candidate was dropped, so there is no new version"}
 	}
 	return err
@@ -175,7 +177,7 @@ func (o *optimizer) showProgress(ctx context.Context, client assayv1.Optimizatio
 	}
 }
 
-func printOptimization(a *cli.App, o *assayv1.Optimization) error {
+func printOptimization(a *cli.App, o *assayv1.Optimization) (err error) {
 	name := o.GetBase().GetName()
 	for _, r := range o.GetRecipes() {
 		fmt.Fprintf(a.Out, "Compared %s@%s under recipe %s on %d bad and %d good images.\n",
@@ -184,26 +186,13 @@ func printOptimization(a *cli.App, o *assayv1.Optimization) error {
 	if n := o.GetCalibrationImages(); n > 0 {
 		fmt.Fprintf(a.Out, "The int8 graph was calibrated on %d other images.\n", n)
 	}
-	fmt.Fprintln(a.Out)
-	err := a.PrintTable("GRAPH\tCPU TIME\tSPEED\tLARGEST CHANGE\tRESULT", func(w io.Writer) {
-		fmt.Fprintf(w, "float\t%s\t1.00x\t-\t-\n", formatMillis(o.GetFloatTime()))
-		for _, c := range o.GetCandidates() {
-			figures, outcome := "-\t-\t-", "kept as "+c.GetVariant()
-			if c.GetTime() != nil {
-				speed := o.GetFloatTime().AsDuration().Seconds() / c.GetTime().AsDuration().Seconds()
-				figures = fmt.Sprintf("%s\t%.2fx\t%.3f", formatMillis(c.GetTime()), speed, c.GetLargestChange())
-			}
-			if c.GetDropped() != nil {
-				outcome = "dropped"
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\n", c.GetPrecision(), figures, outcome)
-		}
-	})
-	fmt.Fprintln(a.Out)
+	if len(o.GetCandidates()) > 0 {
+		fmt.Fprintln(a.Out)
+		err = printCandidates(a, o)
+		fmt.Fprintln(a.Out)
+	}
 	for _, c := range o.GetCandidates() {
-		if c.GetDropped() != nil {
-			fmt.Fprintf(a.Out, "%s is dropped: %s.\n", c.GetPrecision(), cli.OneLine(c.GetDropped().GetText()))
-		}
+		explainCandidate(a.Out, c)
 	}
 	for _, note := range o.GetNotes() {
 		fmt.Fprintf(a.Out, "Note: %s.\n", cli.OneLine(note.GetText()))
@@ -213,4 +202,35 @@ func printOptimization(a *cli.App, o *assayv1.Optimization) error {
 			"  assay recipes release %[3]s --reason TEXT\n", name, o.GetModel().GetVersion(), o.GetDraft())
 	}
 	return err
+}
+
+func printCandidates(a *cli.App, o *assayv1.Optimization) error {
+	return a.PrintTable("GRAPH\tCPU TIME\tSPEED\tLARGEST CHANGE\tBAND\tSECOND LOOKS\tRESULT", func(w io.Writer) {
+		fmt.Fprintf(w, "float\t%s\t1.00x\t-\t-\t-\t-\n", formatMillis(o.GetFloatTime()))
+		for _, c := range o.GetCandidates() {
+			figures, outcome := "-\t-\t-\t-\t-", "kept as "+c.GetVariant()
+			if c.GetTime() != nil {
+				speed := o.GetFloatTime().AsDuration().Seconds() / c.GetTime().AsDuration().Seconds()
+				figures = fmt.Sprintf("%s\t%.2fx\t%.3f\t%.3f\t%.1f %%",
+					formatMillis(c.GetTime()), speed, c.GetLargestChange(), c.GetBand(), 100*c.GetSecondLookShare())
+			}
+			if c.GetDropped() != nil {
+				outcome = "dropped"
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\n", c.GetPrecision(), figures, outcome)
+		}
+	})
+}
+
+// explainCandidate says why a candidate was dropped, or how much the comparison proves about a kept one.
+func explainCandidate(w io.Writer, c *assayv1.OptimizationCandidate) {
+	if parts := int(c.GetBadParts()); c.GetDropped() == nil {
+		fmt.Fprintf(w, "%s lost none of %d bad parts, so up to %s could be lost.\n",
+			c.GetPrecision(), parts, eval.UpperLimit(0, parts))
+	} else {
+		fmt.Fprintf(w, "%s is dropped: %s.\n", c.GetPrecision(), cli.OneLine(c.GetDropped().GetText()))
+	}
+	if names := c.GetWrongImages(); len(names) > 0 {
+		fmt.Fprintf(w, "  It gets these images wrong: %s\n", cli.OneLine(strings.Join(names, ", ")))
+	}
 }

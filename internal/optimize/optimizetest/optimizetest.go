@@ -19,15 +19,15 @@ const side = 16
 
 // The grey levels of a spot. The model's score is the level divided by 255.
 const (
-	Clean  = 40
-	Faint  = 135 // Faint scores 0.53, and 0.49 in the int8 graph of a model that is Coarse.
-	Strong = 250
+	Clean  = 6
+	Faint  = 135 // Faint scores 0.53, and 0.43 in the int8 graph of a model that is Coarse.
+	Strong = 220
 )
 
-// The int8 graph of a model rounds its score to multiples of about these numbers, divided by 255.
+// The int8 graph of a model rounds its score to multiples of these numbers, times Strong/255².
 const (
 	Fine   = 1
-	Coarse = 25.5
+	Coarse = 127.5
 )
 
 const manifest = `task: classify
@@ -47,6 +47,8 @@ func Model(t testing.TB, step float32) map[string][]byte {
 		{Name: "last", Shape: []int{1, 1, 1, 1}, Floats: []float32{1}},
 	}
 	x := g.Input("image", "float32", 1, 1, side, side)
+	// Nothing reads these sines. ONNX Runtime computes them and OpenVINO does not, so a variant is always faster.
+	g.Op("Sin", nil, g.Op("Expand", nil, x, g.Ints(2048, 1, side, side)))
 	for _, layer := range []string{"first", "second", "last"} {
 		x = g.Op("Relu", nil, g.Op("Conv", nil, x, layer))
 	}
@@ -59,7 +61,7 @@ func Image(t testing.TB, level uint8, number int) []byte {
 	t.Helper()
 	picture := image.NewGray(image.Rect(0, 0, side, side))
 	for i := range picture.Pix {
-		picture.Pix[i] = uint8(10 + i%20)
+		picture.Pix[i] = uint8(i % 4)
 	}
 	picture.Pix[number] = level
 	var file bytes.Buffer

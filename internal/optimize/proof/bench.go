@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/runtimes"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -46,7 +47,8 @@ func openBench(t *Task, env Env) (*bench, error) {
 }
 
 func newBench(t *Task, env Env, rt backend.Runtime) (_ *bench, err error) {
-	b := &bench{task: t, env: env, files: map[string][]byte{}, tap: &tap{Runtime: rt, model: t.Model}}
+	b := &bench{task: t, env: env, files: map[string][]byte{}}
+	b.tap = &tap{Runtime: rt, model: t.Model, clock: plan.ProcessCPUTime}
 	for name, data := range t.Files {
 		if own, ok := strings.CutPrefix(name, b.folder()+"/"); ok {
 			b.files[own] = data
@@ -153,15 +155,15 @@ func (b *bench) addTrials(ctx context.Context, r *testedRecipe, images []Image, 
 	return b.withGraph(ctx, r, models.DefaultVariant, func(model inspection.ModelRef) error {
 		for _, im := range images {
 			t := &trial{Image: im}
-			j, digest, err := b.judge(ctx, r, model, im)
+			a, digest, err := b.judge(ctx, r, model, im)
 			isUnusable := errors.Is(err, inspection.ErrNotFound) || errors.Is(err, inspection.ErrReduced) ||
 				err != nil && inspection.ReasonFor(err).DecidedByRule()
 			if isUnusable {
-				j = inspection.Judgement{Verdict: inspection.Undetermined, Detail: err.Error()}
+				a.Judgement = inspection.Judgement{Verdict: inspection.Undetermined, Detail: err.Error()}
 			} else if err != nil {
 				return fmt.Errorf("%s: %w", im.Name, err)
 			}
-			t.float = j
+			t.float = a
 			t.digest = digest
 			if key := fmt.Sprintf("%s %q %q", digest, im.View, im.Reference); digest == "" || !seen[key] {
 				seen[key] = true
@@ -172,21 +174,21 @@ func (b *bench) addTrials(ctx context.Context, r *testedRecipe, images []Image, 
 	})
 }
 
-// judgeAgain judges trials with one graph of the model, and passes each judgement to visit.
+// judgeAgain judges trials with one graph of the model, and passes each answer to visit.
 func (b *bench) judgeAgain(
 	ctx context.Context,
 	r *testedRecipe,
 	variant string,
 	trials []*trial,
-	visit func(*trial, inspection.Judgement),
+	visit func(*trial, answer),
 ) error {
 	return b.withGraph(ctx, r, variant, func(model inspection.ModelRef) error {
 		for _, t := range trials {
-			j, _, err := b.judge(ctx, r, model, t.Image)
+			a, _, err := b.judge(ctx, r, model, t.Image)
 			if err != nil {
 				return fmt.Errorf("%s: %w", t.Name, err)
 			}
-			visit(t, j)
+			visit(t, a)
 		}
 		return nil
 	})
@@ -206,13 +208,13 @@ func (b *bench) withGraph(
 	return work(model)
 }
 
-// judge returns the judgement of an image, and the digest of its bytes.
+// judge returns the answer for an image, and the digest of its bytes.
 func (b *bench) judge(
 	ctx context.Context,
 	r *testedRecipe,
 	model inspection.ModelRef,
 	im Image,
-) (j inspection.Judgement, digest string, _ error) {
+) (a answer, digest string, _ error) {
 	b.done++
 	b.env.OnProgress(b.done, max(b.done, b.total))
 	image, err := b.env.Images(ctx, im.Key)
@@ -220,12 +222,13 @@ func (b *bench) judge(
 		err = image.Validate()
 	}
 	if err != nil {
-		return j, "", err
+		return a, "", err
 	}
 	digest = models.Describe("", image.Data.Bytes()).SHA256
 	b.tap.isOn = true
 	defer func() { b.tap.isOn = false }()
-	j, err = b.engine.Inspect(ctx, inspection.Job{
+	var tried inspection.Trial
+	a.Judgement, err = b.engine.Inspect(ctx, inspection.Job{
 		Frame: inspection.Frame{
 			Recipe:    r.Name,
 			View:      im.View,
@@ -235,9 +238,13 @@ func (b *bench) judge(
 		},
 		Recipe:   r.Recipe,
 		Model:    model,
+		Priority: inspection.PriorityBulk, // A trial would wait for itself if it counted as a frame of the line.
 		Received: time.Now(),
+		Trial:    &tried,
 	})
-	j.Heatmap = nil
-	j.Reduced = nil
-	return j, digest, err
+	a.observation = tried.Observation
+	a.observation.Heatmap = nil
+	a.Heatmap = nil
+	a.Reduced = nil
+	return a, digest, err
 }

@@ -93,7 +93,7 @@ func newSplit(recipes []*testedRecipe) split {
 	for _, r := range recipes {
 		for _, t := range r.trials {
 			s.scores[t] = map[string]float64{}
-			for _, d := range r.detections(t.float) {
+			for _, d := range r.detections(t.float.Judgement) {
 				if r.isOwn(d.Tool) && d.matters(t.Bad) {
 					s.scores[t][d.Class] = max(s.scores[t][d.Class], d.Score)
 				}
@@ -124,7 +124,7 @@ func (s split) isCalibrated(class string) bool {
 func (s split) take(chosen *trial) bool {
 	var moved []*trial
 	for t := range s.scores {
-		if !t.calibrates && (t.digest == chosen.digest || t.Part != "" && t.Part == chosen.Part) {
+		if !t.calibrates && t.isSamePart(chosen) {
 			t.calibrates = true
 			moved = append(moved, t)
 		}

@@ -2,34 +2,21 @@ package proof
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The limits that a candidate must keep under each recipe.
-const (
-	// margin is how far above its threshold a float score must be for its loss to count. Nearer to the threshold, the
-	// camera's noise decides as much as the graph does.
-	margin = 0.02
-	// maxStoppedPercent limits the good images that only the candidate stops.
-	maxStoppedPercent = 1
-	// At most maxMovedPercent of the scores may change by more than maxMove.
-	maxMove         = 0.05
-	maxMovedPercent = 5
-	// epsilon allows for scores being float32, so that a score of 0.52 is 0.02 above a threshold of 0.5.
-	epsilon = 1e-6
-)
+// maxStoppedPercent limits the good images that only the candidate stops, under each recipe.
+const maxStoppedPercent = 1
 
-// comparison sums up how one candidate differs from the float graph under one recipe.
+// comparison sums up how one candidate, together with its second looks, differs from the float graph under one recipe.
 type comparison struct {
 	recipe *testedRecipe
 	// losses describes each lost defect.
-	losses        []loss
-	good, stopped int
-	// defects and objects are kept apart, so that many steady objects cannot hide the defects that move.
-	defects, objects changes
+	losses  []loss
+	good    int
+	stopped []string // stopped names the good images that no longer pass.
 }
 
 type loss struct {
@@ -37,72 +24,40 @@ type loss struct {
 	what  string // what describes the defect in English.
 }
 
-// changes sums up the differences of some scores.
-type changes struct {
-	count, moved int
-	largest      float64
-}
-
-func (c *changes) add(change float64) {
-	c.count++
-	c.largest = max(c.largest, change)
-	if change > maxMove+epsilon {
-		c.moved++
-	}
-}
-
-// add compares the candidate's judgement of an image with the float graph's. An image that has calibrated the candidate
-// cannot speak for it, but a defect that is lost even there still speaks against it.
-func (c *comparison) add(t *trial, j inspection.Judgement) {
+// add compares the judgement that a node would give an image with the float graph's. An image that has calibrated the
+// candidate cannot speak for it, but a defect that is lost even there still speaks against it.
+func (c *comparison) add(t *trial, j inspection.Judgement, band float64) {
 	if !t.Bad && !t.calibrates {
 		if c.good++; j.Verdict != inspection.Pass {
-			c.stopped++
+			c.stopped = append(c.stopped, t.Name)
 		}
 	}
 	before := len(c.losses)
-	float := c.recipe.detections(t.float)
-	isExcused := false
+	float := c.recipe.detections(t.float.Judgement)
+	// A detection within the band may go if the verdict stays, because a frame that clearly fails gets no second look.
+	margin := band
+	if t.float.Verdict.StricterThan(j.Verdict) {
+		margin = 0
+	}
 	for i, m := range match(float, c.recipe.detections(j)) {
-		d := float[i]
-		if !d.matters(t.Bad) {
-			continue
-		}
 		now := detection{}
 		now.Verdict = inspection.Pass
 		if m != nil {
 			now = *m
 		}
-		if !t.calibrates && c.recipe.isOwn(d.Tool) {
-			c.addChange(d, m)
-		}
-		if c.isLost(d, now) {
+		if d := float[i]; d.matters(t.Bad) && c.isLost(d, now, margin) {
 			c.losses = append(c.losses, loss{t.Name, describeLoss(d, m)})
-		} else if d.kind == defect && d.Verdict.StricterThan(now.Verdict) {
-			isExcused = true
 		}
 	}
 	if t.Bad && len(c.losses) == before {
-		c.addOtherLosses(t, j, isExcused)
-	}
-}
-
-func (c *comparison) addChange(d detection, m *detection) {
-	// A recipe lists nothing below report_at, so that is all that is known about a detection without a match.
-	change := max(d.Score-c.recipe.ReportAt, 0)
-	if m != nil {
-		change = math.Abs(d.Score - m.Score)
-	}
-	if d.kind == defect {
-		c.defects.add(change)
-	} else {
-		c.objects.add(change)
+		c.addOtherLosses(t, j)
 	}
 }
 
 // isLost reports whether the candidate falls short of a threshold that the float graph clears by the margin. A FAIL that
 // becomes REVIEW is lost too, because the ejector may no longer fire. So is an object that is no longer checked.
-func (c *comparison) isLost(d, now detection) bool {
-	clears := func(threshold float64) bool { return d.Score >= threshold+margin-epsilon }
+func (c *comparison) isLost(d, now detection, margin float64) bool {
+	clears := func(threshold float64) bool { return float32(d.Score) >= float32(threshold+margin) }
 	rule, _ := c.recipe.Tool(d.Tool).Rule(d.Class)
 	switch {
 	case d.kind == handedOn:
@@ -123,8 +78,8 @@ func describeLoss(d detection, m *detection) string {
 }
 
 // addOtherLosses covers the rules that compare no single score with a threshold, such as expect, max_count and
-// min_ignored_score. A milder verdict is excused only if a defect within the margin explains it.
-func (c *comparison) addOtherLosses(t *trial, j inspection.Judgement, isExcused bool) {
+// min_ignored_score.
+func (c *comparison) addOtherLosses(t *trial, j inspection.Judgement) {
 	for _, d := range t.float.Called() {
 		isSame := func(other inspection.Defect) bool {
 			return other.Count != nil && other.Count.Class == d.Count.Class && other.Region == d.Region
@@ -134,9 +89,17 @@ func (c *comparison) addOtherLosses(t *trial, j inspection.Judgement, isExcused 
 			return
 		}
 	}
-	if t.float.Verdict.StricterThan(j.Verdict) && !isExcused {
+	if t.float.Verdict.StricterThan(j.Verdict) {
 		c.losses = append(c.losses, loss{t.Name, fmt.Sprintf("%s becomes %s", t.float.Verdict, j.Verdict)})
 	}
+}
+
+func (c *comparison) wrongImages() []string {
+	names := slices.Clone(c.stopped)
+	for _, l := range c.losses {
+		names = append(names, l.image)
+	}
+	return names
 }
 
 // objection returns the reason to drop the candidate, or the zero Problem.
@@ -148,20 +111,11 @@ func (c *comparison) objection() inspection.Problem {
 			countDefects(n), name, first.image, first.what).
 			With("recipe", name).With("count", n).With("image", first.image)
 	}
-	if 100*c.stopped > maxStoppedPercent*c.good {
+	if stopped := len(c.stopped); 100*stopped > maxStoppedPercent*c.good {
 		return inspection.Problemf("OPTIMIZE_STOPS_GOOD",
 			"it newly stops %d of %d good images under recipe %s, and at most %d %% may be",
-			c.stopped, c.good, name, maxStoppedPercent).
-			With("recipe", name).With("count", c.stopped).With("total", c.good).With("percent", maxStoppedPercent)
-	}
-	for _, s := range []changes{c.defects, c.objects} {
-		if 100*s.moved > maxMovedPercent*s.count {
-			return inspection.Problemf("OPTIMIZE_MOVES_SCORES",
-				"it moves %d of %d scores by more than %g under recipe %s, and at most %d %% may move so far",
-				s.moved, s.count, maxMove, name, maxMovedPercent).
-				With("recipe", name).With("count", s.moved).With("total", s.count).
-				With("move", maxMove).With("percent", maxMovedPercent)
-		}
+			stopped, c.good, name, maxStoppedPercent).
+			With("recipe", name).With("count", stopped).With("total", c.good).With("percent", maxStoppedPercent)
 	}
 	return inspection.Problem{}
 }

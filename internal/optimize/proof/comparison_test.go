@@ -25,20 +25,20 @@ func at(class string, score, x float64) inspection.Candidate {
 	return inspection.Candidate{Class: class, Score: score, Box: inspection.Box{X1: x, Y1: 100, X2: x + 20, Y2: 120}}
 }
 
-type answer = []inspection.Candidate
+type found = []inspection.Candidate
 
 // judged applies the recipe to a detector's answer, in a region with the name "all" if the recipe has tools.
-func (r *testedRecipe) judged(a answer) inspection.Judgement {
+func (r *testedRecipe) judged(a found) inspection.Judgement {
 	o := inspection.Observation{Completed: true, Facts: &inspection.ImageFacts{Width: 640, Height: 640}, Candidates: a}
 	o.Regions = map[string]inspection.Observation{"all": {Completed: true, Candidates: a}}
 	ruling := r.Judge(o)
 	return inspection.Judgement{Verdict: ruling.Verdict, Defects: ruling.Defects, Regions: ruling.Regions}
 }
 
-// compare returns the objection after one image and 40 steady defects.
-func (r *testedRecipe) compare(float, candidate answer) inspection.Problem {
-	c := comparison{recipe: r, defects: changes{count: 40}, objects: changes{count: 40}}
-	c.add(&trial{Image: Image{Bad: true}, float: r.judged(float)}, r.judged(candidate))
+// compare returns the objection after one image that has not got a second look.
+func (r *testedRecipe) compare(float, candidate found) inspection.Problem {
+	c := comparison{recipe: r}
+	c.add(&trial{Image: Image{Bad: true}, float: answer{Judgement: r.judged(float)}}, r.judged(candidate), minBand)
 	return c.objection()
 }
 
@@ -47,25 +47,26 @@ func TestWhichDefectsAreLost(t *testing.T) {
 	shrunk := at("dent", 0.9, 10)
 	shrunk.Box = inspection.Box{X1: 11, Y1: 101, X2: 29, Y2: 119}
 	for name, c := range map[string]struct {
-		float, candidate answer
+		float, candidate found
 		isLost           bool
 	}{
-		"just the margin":      {answer{at("dent", 0.52, 10)}, answer{at("dent", 0.49, 10)}, true},
-		"within the margin":    {answer{at("dent", 0.519, 10)}, answer{at("dent", 0.49, 10)}, false},
-		"FAIL becomes REVIEW":  {answer{at("scratch", 0.63, 10)}, answer{at("scratch", 0.59, 10)}, true},
-		"barely FAIL":          {answer{at("scratch", 0.61, 10)}, answer{at("scratch", 0.59, 10)}, false},
-		"barely FAIL, gone":    {answer{at("scratch", 0.61, 10)}, nil, true},
-		"now too small":        {answer{at("dent", 0.9, 10)}, answer{shrunk}, true},
-		"another anchor wins":  {answer{at("dent", 0.9, 10)}, answer{at("dent", 0.89, 16), at("dent", 0.1, 10)}, false},
-		"somewhere else":       {answer{at("dent", 0.9, 10)}, answer{at("dent", 0.9, 200)}, true},
-		"another class":        {answer{at("dent", 0.9, 10)}, answer{at("scratch", 0.9, 10)}, true},
-		"an ignored class":     {answer{at("dent", 0.9, 10), at("dust", 0.9, 99)}, answer{at("dent", 0.9, 10)}, false},
-		"one of two far apart": {answer{at("dent", 0.9, 10), at("dent", 0.6, 200)}, answer{at("dent", 0.9, 10)}, true},
+		"barely a defect":     {found{at("dent", 0.51, 10)}, found{at("dent", 0.44, 10)}, true},
+		"FAIL becomes REVIEW": {found{at("scratch", 0.61, 10)}, found{at("scratch", 0.54, 10)}, true},
+		"within the band, beside a clear defect": {
+			found{at("dent", 0.9, 10), at("dent", 0.54, 200)}, found{at("dent", 0.9, 10), at("dent", 0.49, 200)}, false,
+		},
+		"barely FAIL, gone":    {found{at("scratch", 0.61, 10)}, nil, true},
+		"now too small":        {found{at("dent", 0.9, 10)}, found{shrunk}, true},
+		"another anchor wins":  {found{at("dent", 0.9, 10)}, found{at("dent", 0.89, 16), at("dent", 0.1, 10)}, false},
+		"somewhere else":       {found{at("dent", 0.9, 10)}, found{at("dent", 0.9, 200)}, true},
+		"another class":        {found{at("dent", 0.9, 10)}, found{at("scratch", 0.9, 10)}, true},
+		"an ignored class":     {found{at("dent", 0.9, 10), at("dust", 0.9, 99)}, found{at("dent", 0.9, 10)}, false},
+		"one of two far apart": {found{at("dent", 0.9, 10), at("dent", 0.6, 200)}, found{at("dent", 0.9, 10)}, true},
 		"one of two that touch": {
-			answer{at("dent", 0.9, 10), at("dent", 0.6, 19)}, answer{at("dent", 0.9, 10)}, true,
+			found{at("dent", 0.9, 10), at("dent", 0.6, 19)}, found{at("dent", 0.9, 10)}, true,
 		},
 		"the duplicate of an end-to-end head": {
-			answer{at("dent", 0.7, 10), at("dent", 0.6, 11)}, answer{at("dent", 0.7, 11), at("dent", 0.2, 10)}, false,
+			found{at("dent", 0.7, 10), at("dent", 0.6, 11)}, found{at("dent", 0.7, 11), at("dent", 0.2, 10)}, false,
 		},
 	} {
 		if got := r.compare(c.float, c.candidate); (got.Code == "OPTIMIZE_LOSES_DEFECTS") != c.isLost {
@@ -78,8 +79,8 @@ func TestRulesWithoutAThresholdAreComparedToo(t *testing.T) {
 	counting := recipeOf(t, `{name: r, budget: 1s, image: {size: [640, 640]},
   tools: {screws: {model: spots, classes: {screw: {expect: 2}, dent: {reject_at: 0.5}}}},
   regions: [{name: all, tool: screws, box: [0, 0, 640, 640]}]}`, "screw", "dent")
-	oneScrew := answer{at("screw", 0.9, 10), at("dent", 0.9, 300)}
-	if got := counting.compare(oneScrew, append(answer{at("screw", 0.9, 99)}, oneScrew...)); got.IsZero() {
+	oneScrew := found{at("screw", 0.9, 10), at("dent", 0.9, 300)}
+	if got := counting.compare(oneScrew, append(found{at("screw", 0.9, 99)}, oneScrew...)); got.IsZero() {
 		t.Error("a missing screw is no longer found, and the dent hides that")
 	}
 	if got := counting.compare(oneScrew, oneScrew); !got.IsZero() || len(counting.classes) != 2 {
@@ -87,38 +88,27 @@ func TestRulesWithoutAThresholdAreComparedToo(t *testing.T) {
 	}
 	limited := recipeOf(t, `{name: r, model: spots, budget: 1s, classes: {dent: {review_at: 0.3, max_count: 1}}}`)
 	if got := limited.compare(
-		answer{at("dent", 0.7, 10), at("dent", 0.6, 11)},
-		answer{at("dent", 0.7, 10)},
+		found{at("dent", 0.7, 10), at("dent", 0.6, 11)},
+		found{at("dent", 0.7, 10)},
 	); got.IsZero() {
 		t.Error("max_count no longer fails the part")
 	}
 }
 
-func TestSharesOfStoppedImagesAndMovedScores(t *testing.T) {
+func TestShareOfStoppedImages(t *testing.T) {
 	r := recipeOf(t, detectorRecipe)
-	for name, c := range map[string]struct {
-		stopped, moved int
-		want           inspection.ProblemCode
-	}{
-		"at both limits":   {1, 5, ""},
-		"two good parts":   {2, 0, "OPTIMIZE_STOPS_GOOD"},
-		"six moved scores": {0, 6, "OPTIMIZE_MOVES_SCORES"},
-	} {
+	for stopped, want := range map[int]inspection.ProblemCode{1: "", 2: "OPTIMIZE_STOPS_GOOD"} {
 		sum := comparison{recipe: r}
-		for i := range 150 { // The last 50 images have calibrated the graph, so they cannot dilute the shares.
-			good, bad := at("dent", 0.1, 10), at("dent", 0.85, 10)
-			if i < c.stopped {
+		for i := range 250 { // The last 150 images have calibrated the graph, so they cannot dilute the share.
+			good := at("dent", 0.1, 10)
+			if i < stopped {
 				good.Score = 0.5
 			}
-			if i < c.moved {
-				bad.Score = 0.96
-			}
-			sum.add(&trial{calibrates: i >= 100, float: r.judged(nil)}, r.judged(answer{good}))
-			float := r.judged(answer{at("dent", 0.9, 10)})
-			sum.add(&trial{Image: Image{Bad: true}, calibrates: i >= 100, float: float}, r.judged(answer{bad}))
+			float := answer{Judgement: r.judged(nil)}
+			sum.add(&trial{calibrates: i >= 100, float: float}, r.judged(found{good}), minBand)
 		}
-		if got := sum.objection(); got.Code != c.want {
-			t.Errorf("%s: got %q, want %q", name, got.Text, c.want)
+		if got := sum.objection(); got.Code != want || len(sum.wrongImages()) != stopped {
+			t.Errorf("%d stopped: got %q and %d images, want %q", stopped, got.Text, len(sum.wrongImages()), want)
 		}
 	}
 }
@@ -127,7 +117,7 @@ func TestTheOrderOfDetectionsDoesNotMatter(t *testing.T) {
 	r := recipeOf(t, detectorRecipe)
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
-		var float answer
+		var float found
 		for range 1 + random.IntN(12) {
 			float = append(
 				float,
@@ -137,8 +127,8 @@ func TestTheOrderOfDetectionsDoesNotMatter(t *testing.T) {
 		shuffled := slices.Clone(float)
 		random.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
 		c := comparison{recipe: r}
-		c.add(&trial{Image: Image{Bad: true}, float: r.judged(float)}, r.judged(shuffled))
-		if len(c.losses) > 0 || c.defects.largest > 0 {
+		c.add(&trial{Image: Image{Bad: true}, float: answer{Judgement: r.judged(float)}}, r.judged(shuffled), 0)
+		if len(c.losses) > 0 {
 			t.Fatalf("%v differs from itself: %+v", float, c)
 		}
 	}
@@ -174,19 +164,19 @@ func TestCalibrationNeedsEachClassOnBothSides(t *testing.T) {
 		"two images of same part": {scratches: 2, samePart: true, want: "OPTIMIZE_CLASS_UNCALIBRATED"},
 	} {
 		r := recipeOf(t, detectorRecipe, "scratch", "dent", "dust")
-		add := func(count int, im Image, a answer) {
+		add := func(count int, im Image, a found) {
 			for range count {
-				r.add(&trial{Image: im, digest: fmt.Sprint(len(r.trials)), float: r.judged(a)})
+				r.add(&trial{Image: im, digest: fmt.Sprint(len(r.trials)), float: answer{Judgement: r.judged(a)}})
 			}
 		}
-		add(1, Image{Bad: true}, answer{at("dent", 0.55, 10)})
-		add(30, Image{Bad: true}, answer{at("dent", 0.9, 10)})
+		add(1, Image{Bad: true}, found{at("dent", 0.55, 10)})
+		add(30, Image{Bad: true}, found{at("dent", 0.9, 10)})
 		add(
 			c.scratches,
 			Image{Bad: true, Part: map[bool]string{true: "S1"}[c.samePart]},
-			answer{at("scratch", 0.9, 10)},
+			found{at("scratch", 0.9, 10)},
 		)
-		add(c.falseCalls, Image{}, answer{at("scratch", 0.9, 10)})
+		add(c.falseCalls, Image{}, found{at("scratch", 0.9, 10)})
 		add(30, Image{}, nil)
 		images, problem := chooseCalibration([]*testedRecipe{r})
 		if problem.Code != c.want || images != len(r.calibrationTrials()) || (images == 0) == (c.want == "") {
@@ -216,10 +206,11 @@ func TestNarrowKeepsOnlyTheChecksThatTheModelAffects(t *testing.T) {
 	}
 	c := comparison{recipe: r}
 	nut := inspection.ObjectResult{FinderClass: "nut", FinderScore: 0.8, Box: at("", 0, 10).Box}
-	if c.add(&trial{float: withObjects(nut)}, withObjects(nut)); len(c.losses) > 0 {
+	float := answer{Judgement: withObjects(nut)}
+	if c.add(&trial{float: float}, withObjects(nut), minBand); len(c.losses) > 0 {
 		t.Errorf("got %v for the same object", c.losses)
 	}
-	if c.add(&trial{float: withObjects(nut)}, withObjects()); len(c.losses) == 0 {
+	if c.add(&trial{float: float}, withObjects(), minBand); len(c.losses) == 0 {
 		t.Error("an object is no longer inspected, and that is no loss")
 	}
 }

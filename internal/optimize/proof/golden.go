@@ -101,14 +101,14 @@ func (b *bench) recordGolden(ctx context.Context, v models.Variant, from *golden
 	const usualReportAt, boxShare = 0.3, 100
 	in := b.manifest.Inputs[0]
 	set.Tolerance = models.Tolerance{
-		Score:   maxMove,
+		Score:   minBand,
 		BoxPx:   float64(max(2, max(in.Width, in.Height)/boxShare)),
 		MaskIoU: 0.8,
 		Heatmap: 0.02,
 	}
 	samples := from.chosen()
 	set.ReportAt = usualReportAt
-	if samples[0].score < usualReportAt+maxMove {
+	if samples[0].score < usualReportAt+set.Tolerance.Score {
 		set.ReportAt = 0
 	}
 	set.ReportAt = max(set.ReportAt, b.manifest.Output.ScoreFloor+set.Tolerance.Score)

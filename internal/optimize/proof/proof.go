@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
@@ -74,21 +75,11 @@ type Report struct {
 	// Refusal says why nothing was compared. Only Notes may be set beside it.
 	Refusal    inspection.Problem
 	FloatTime  time.Duration // FloatTime is the float graph's median CPU time for one input.
-	Candidates []Candidate
+	Candidates []Candidate   // Candidates is empty if the version has its variant already.
 	Recipes    []Compared
 	// CalibrationImages is the number of images that calibrated the int8 graph.
 	CalibrationImages int
 	Notes             []inspection.Problem
-}
-
-// Candidate is a variant that was tried.
-type Candidate struct {
-	Variant models.Variant
-	Dropped inspection.Problem // Dropped is zero if the variant is in the new version.
-	Time    time.Duration      // Time is like Report.FloatTime. It is 0 if the variant did not run.
-	// LargestChange is the largest difference from the float graph among the compared Scores.
-	LargestChange float64
-	Scores        int
 }
 
 // Compared counts the images of one recipe that did not calibrate the int8 graph.
@@ -108,6 +99,12 @@ func (t *Task) Run(ctx context.Context, env Env) (report Report, files map[strin
 }
 
 func (b *bench) optimize(ctx context.Context) (report Report, files map[string][]byte, _ error) {
+	if v, found := b.provenVariant(); found {
+		report.Notes = append(report.Notes, inspection.Problemf("OPTIMIZE_HAS_VARIANT",
+			"version %s already has its variant in %s, which covers all recipes that use the model",
+			b.task.Model.Version, v.Precision).With("version", b.task.Model.Version).With("precision", v.Precision))
+		return report, nil, nil
+	}
 	samples, err := newGoldenSamples(b.manifest, b.recipes)
 	if err != nil {
 		return report, nil, err
@@ -132,7 +129,9 @@ func (b *bench) optimize(ctx context.Context) (report Report, files map[string][
 	}
 	for i := range report.Candidates {
 		if c := &report.Candidates[i]; c.Dropped.IsZero() {
-			b.prove(ctx, c, samples)
+			if err := b.prove(ctx, c, report.FloatTime, samples); err != nil {
+				c.Dropped = failure(err)
+			}
 		}
 	}
 	if err := ctx.Err(); err != nil { // The candidates are not to blame.
@@ -145,28 +144,16 @@ func (b *bench) optimize(ctx context.Context) (report Report, files map[string][
 	return report, files, err
 }
 
-// prove compares a candidate with the float graph, and gives it a golden set if it passes.
-func (b *bench) prove(ctx context.Context, c *Candidate, samples *goldenSamples) {
-	err := b.offer(c.Variant)
-	for _, r := range b.recipes {
-		if err != nil {
-			break
-		}
-		result := comparison{recipe: r}
-		err = b.judgeAgain(ctx, r, c.Variant.Name, r.trials, result.add)
-		c.LargestChange = max(c.LargestChange, result.defects.largest, result.objects.largest)
-		c.Scores += result.defects.count + result.objects.count
-		if c.Dropped.IsZero() && err == nil {
-			c.Dropped = result.objection()
+// provenVariant returns a variant that an earlier comparison has proven for all recipes, and that this node can run.
+func (b *bench) provenVariant() (_ models.Variant, found bool) {
+	for _, v := range slices.Backward(b.manifest.Variants) {
+		isUncovered := func(r *testedRecipe) bool { return !r.isCoveredBy(b.manifest, v.SecondLook) }
+		wasCompared := len(v.SecondLook.Thresholds) > 0
+		if wasCompared && v.RunsOn(b.task.CPU) == nil && !slices.ContainsFunc(b.recipes, isUncovered) {
+			return v, true
 		}
 	}
-	c.Time = b.tap.medianTime()
-	if err == nil && c.Dropped.IsZero() {
-		c.Variant.Golden, err = b.recordGolden(ctx, c.Variant, samples)
-	}
-	if err != nil {
-		c.Dropped = failure(err)
-	}
+	return models.Variant{}, false
 }
 
 // failure returns the reason to drop a candidate that could not be built or run, or the zero Problem if err is nil.
@@ -196,7 +183,7 @@ func (b *bench) quantize(ctx context.Context) (err error) {
 	b.tap.observe = func(r run) error { return calibration.Add(r.inputs) }
 	defer b.tap.reset()
 	for _, r := range b.recipes {
-		ignore := func(*trial, inspection.Judgement) {}
+		ignore := func(*trial, answer) {}
 		if err := b.judgeAgain(ctx, r, models.DefaultVariant, r.calibrationTrials(), ignore); err != nil {
 			return fmt.Errorf("calibrate: %w", err)
 		}

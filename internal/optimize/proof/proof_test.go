@@ -1,12 +1,15 @@
 package proof
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/runtimes"
@@ -19,13 +22,26 @@ import (
 var spots = inspection.ModelRef{Name: "spots", Version: "1"}
 
 // withoutOpenVINO runs every variant in ONNX Runtime, which rounds an int8 graph in the same way, and bfloat16 not at all.
-type withoutOpenVINO struct{ backend.Runtime }
+// Its clock lets each run of the float graph take 10 ms, and each run of a variant variantTime.
+type withoutOpenVINO struct {
+	backend.Runtime
+	variantTime, runTime, now time.Duration
+}
 
-func (r withoutOpenVINO) Open(
+func (r *withoutOpenVINO) clock() time.Duration {
+	r.now += r.runTime
+	return r.now
+}
+
+func (r *withoutOpenVINO) Open(
 	ctx context.Context,
 	m *models.Model,
 	o backend.OpenOptions,
 ) (backend.Session, error) {
+	r.runTime = r.variantTime
+	if o.Variant == models.DefaultVariant {
+		r.runTime = 10 * time.Millisecond
+	}
 	plain := *m
 	plain.Manifest.Variants = nil
 	for _, v := range m.Manifest.Variants {
@@ -57,6 +73,9 @@ type scene struct {
 	owner               string // owner is the recipe whose collection has all images.
 	manifest            string // manifest is added to the model's manifest.
 	bfloat16            bool
+	samePart            bool // samePart says that all faint images show one part.
+	variantTime         time.Duration
+	files               map[string][]byte // files replaces the model's files.
 }
 
 func (s scene) run(t *testing.T) (Report, map[string][]byte) {
@@ -73,6 +92,9 @@ func (s scene) run(t *testing.T) (Report, map[string][]byte) {
 	for name, data := range fixture.Model(t, s.step) {
 		task.Files["spots/1/"+name] = data
 	}
+	for name, data := range s.files {
+		task.Files["spots/1/"+name] = data
+	}
 	task.Files["spots/1/model.yaml"] = append(task.Files["spots/1/model.yaml"], s.manifest...)
 	task.Files["spots/1/own.onnx"] = task.Files["spots/1/model.onnx"]
 	for _, threshold := range s.thresholds {
@@ -84,7 +106,11 @@ func (s scene) run(t *testing.T) (Report, map[string][]byte) {
 		for i := range count {
 			key := fmt.Sprint(name, "-", i)
 			files[key] = fixture.Image(t, level, number(i))
-			task.Images = append(task.Images, Image{Key: key, Name: key, Bad: level != fixture.Clean, Recipe: s.owner})
+			im := Image{Key: key, Name: key, Bad: level != fixture.Clean, Recipe: s.owner}
+			if s.samePart && level == fixture.Faint {
+				im.Part = "S1"
+			}
+			task.Images = append(task.Images, im)
 		}
 	}
 	each := func(i int) int { return i }
@@ -95,11 +121,13 @@ func (s scene) run(t *testing.T) (Report, map[string][]byte) {
 	env := Env{OnProgress: func(int, int) {}, Images: func(_ context.Context, key string) (inspection.Image, error) {
 		return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[key])}, nil
 	}}
-	b, err := newBench(task, env, withoutOpenVINO{rt})
+	timed := &withoutOpenVINO{Runtime: rt, variantTime: cmp.Or(s.variantTime, 5*time.Millisecond)}
+	b, err := newBench(task, env, timed)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.close()
+	b.tap.clock = timed.clock
 	report, version, err := b.optimize(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -125,8 +153,24 @@ func TestOnlyAProvenInt8GraphIsOffered(t *testing.T) {
 			scene{step: fixture.Coarse, thresholds: []int{30, 50}, owner: "at-30", strong: 30, faint: 1, good: 30},
 			"OPTIMIZE_LOSES_DEFECTS", "at-50",
 		},
-		"the defect is within the margin": {
-			scene: scene{step: fixture.Coarse, thresholds: []int{52}, strong: 30, faint: 1, good: 30},
+		"the defect is within the band": {
+			scene: scene{step: fixture.Coarse, thresholds: []int{46}, strong: 30, faint: 1, good: 30},
+		},
+		"another part has widened the band": {scene: scene{step: fixture.Coarse, strong: 30, faint: 2, good: 30}},
+		"only the same part has widened it": {
+			scene{step: fixture.Coarse, samePart: true, strong: 30, faint: 2, good: 30},
+			"OPTIMIZE_LOSES_DEFECTS", "2 defects",
+		},
+		"the band reaches below the score floor": {
+			scene{step: fixture.Coarse, thresholds: []int{15}, strong: 30, faint: 2, good: 30},
+			"OPTIMIZE_BAND_TOO_WIDE", "faint-0",
+		},
+		"the second looks use up the gain": {
+			scene{step: fixture.Coarse, strong: 30, faint: 10, good: 30, variantTime: 9900 * time.Microsecond},
+			codeNotFaster, "second look at 1.",
+		},
+		"without second looks, a small gain is enough": {
+			scene: scene{step: fixture.Fine, strong: 30, good: 30, variantTime: 9900 * time.Microsecond},
 		},
 		"only good parts are left to calibrate": {
 			scene{step: fixture.Fine, strong: MinBad, good: 60}, "OPTIMIZE_CLASS_UNCALIBRATED", "spot",
@@ -142,6 +186,9 @@ func TestOnlyAProvenInt8GraphIsOffered(t *testing.T) {
 			if got.Code != c.want || !strings.Contains(got.Text, c.text) {
 				t.Errorf("int8 is dropped for %q (%s), want %q with %q", got.Code, got.Text, c.want, c.text)
 			}
+			if wrong := report.Candidates[1].WrongImages; (len(wrong) > 0) != (c.want == "OPTIMIZE_LOSES_DEFECTS") {
+				t.Errorf("got the wrong images %q", wrong)
+			}
 			if (version != nil) != (c.want == "") {
 				t.Errorf("the new version has %d files", len(version))
 			}
@@ -152,6 +199,45 @@ func TestOnlyAProvenInt8GraphIsOffered(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestVariantStatesWhatWasComparedAndIsMadeOnlyOnce(t *testing.T) {
+	s := scene{step: fixture.Coarse, thresholds: []int{30, 50}, strong: 30, faint: 10, good: 30}
+	report, version := s.run(t)
+	m, err := models.ParseManifest("new", version[models.ManifestFile])
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := report.Candidates[1]
+	look := m.Variants[0].SecondLook
+	if c.LargestChange < 0.09 || look.Band < 1.5*c.LargestChange || look.Band > 1.5*c.LargestChange+0.001 {
+		t.Errorf("got the band %v for a change of %v", look.Band, c.LargestChange)
+	}
+	// Only the 10 faint images are close calls, and they are a part of the 5 % of bad parts.
+	if want := 0.05 * 10 / float64(c.BadParts); math.Abs(look.Share-want) > 0.001 {
+		t.Errorf("got the share %v, want %v", look.Share, want)
+	}
+	if !slices.Equal(look.Classes, []string{"spot"}) || !slices.Equal(look.Thresholds, []float64{0.3, 0.5}) {
+		t.Errorf("got %+v", look)
+	}
+
+	s.files = version
+	if report, again := s.run(t); again != nil || len(report.Notes) != 1 ||
+		report.Notes[0].Code != "OPTIMIZE_HAS_VARIANT" {
+		t.Errorf("the second time: got %+v and %d files", report, len(again))
+	}
+	s.thresholds = []int{60}
+	if report, again := s.run(t); again == nil {
+		t.Errorf("with a threshold that was not compared: got %+v and no new version", report)
+	}
+}
+
+func TestTheFewestImagesSufficeWithoutCalibration(t *testing.T) {
+	s := scene{step: fixture.Fine, thresholds: []int{50}, strong: MinBad, good: MinGood, bfloat16: true}
+	report, _ := s.run(t)
+	if c := report.Candidates[0]; !c.Dropped.IsZero() || c.BadParts != MinBad || c.Variant.SecondLook.Band != 0.05 {
+		t.Errorf("got %+v", c)
 	}
 }
 

@@ -1,12 +1,14 @@
 package proof
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/models"
 )
 
 // A comparison needs this many bad and good images under each recipe.
@@ -57,17 +59,31 @@ type testedRecipe struct {
 	// trials has the bad images that the float graph stops, and the good images that it passes. No other image can show
 	// that a candidate is worse.
 	trials []*trial
-	// missed, stopped and refused count the other images.
-	missed, stopped, refused int
-	refusal                  string // refusal says why the first refused image could not be judged.
+	// mistakes has the images that the float graph judges wrongly. They are often close calls, so they count for the
+	// band and for the share of second looks.
+	mistakes []*trial
+	refused  int
+	refusal  string // refusal says why the first refused image could not be judged.
 }
 
 // trial is one image under one recipe.
 type trial struct {
 	Image
 	digest     string // digest identifies the image's bytes.
-	float      inspection.Judgement
+	float      answer
 	calibrates bool
+}
+
+// answer is what one graph has made of an image.
+type answer struct {
+	inspection.Judgement
+	observation inspection.Observation
+}
+
+func (t *trial) isJudgedRightly() bool { return t.Bad != (t.float.Verdict == inspection.Pass) }
+
+func (t *trial) isSamePart(other *trial) bool {
+	return t.digest == other.digest || t.Part != "" && t.Part == other.Part
 }
 
 func newTestedRecipe(from Recipe, model inspection.ModelRef, labels []string) (*testedRecipe, error) {
@@ -81,6 +97,15 @@ func newTestedRecipe(from Recipe, model inspection.ModelRef, labels []string) (*
 }
 
 func (r *testedRecipe) isOwn(tool string) bool { return Selects(r.Tool(tool).Model, r.model) }
+
+func (r *testedRecipe) ownTools() []string {
+	return slices.DeleteFunc(slices.Clone(r.ModelTools()), func(tool string) bool { return !r.isOwn(tool) })
+}
+
+// isCoveredBy reports whether a node would use a variant with this second look for the recipe.
+func (r *testedRecipe) isCoveredBy(m models.Manifest, look models.SecondLook) bool {
+	return !slices.ContainsFunc(r.ownTools(), func(tool string) bool { return m.Uncovered(look, r.Recipe, tool) != "" })
+}
 
 // canStop reports whether a label is a defect, is counted, or is an object that another check inspects.
 func (r *testedRecipe) canStop(label string) bool {
@@ -97,17 +122,15 @@ func (r *testedRecipe) canStop(label string) bool {
 
 // add records the float graph's answer for an image.
 func (r *testedRecipe) add(t *trial) {
-	switch v := t.float.Verdict; {
-	case v == inspection.Undetermined:
+	switch {
+	case t.float.Verdict == inspection.Undetermined:
 		if r.refused++; r.refusal == "" {
 			r.refusal = t.Name + ": " + t.float.Detail
 		}
-	case t.Bad && v == inspection.Pass:
-		r.missed++
-	case !t.Bad && v != inspection.Pass:
-		r.stopped++
-	default:
+	case t.isJudgedRightly():
 		r.trials = append(r.trials, t)
+	default:
+		r.mistakes = append(r.mistakes, t)
 	}
 }
 
@@ -127,6 +150,17 @@ func (r *testedRecipe) compared() Compared {
 		}
 	}
 	return c
+}
+
+// badParts counts the compared bad parts, because several images of one part are no independent tests.
+func (r *testedRecipe) badParts() int {
+	parts := map[string]bool{}
+	for _, t := range r.trials {
+		if t.Bad && !t.calibrates {
+			parts[cmp.Or(t.Part, t.digest)] = true
+		}
+	}
+	return len(parts)
 }
 
 // shortage returns a problem if too few images are left for the comparison.
@@ -150,14 +184,16 @@ func (r *testedRecipe) shortage() inspection.Problem {
 
 // unusedImages returns a note for each kind of image that proves nothing.
 func (r *testedRecipe) unusedImages() (notes []inspection.Problem) {
-	if r.missed+r.stopped > 0 {
+	if len(r.mistakes) > 0 {
+		missed := len(slices.DeleteFunc(slices.Clone(r.mistakes), func(t *trial) bool { return !t.Bad }))
+		stopped := len(r.mistakes) - missed
 		notes = append(notes, inspection.Problemf(
 			"OPTIMIZE_FLOAT_MISTAKES",
 			"under recipe %s, the float graph itself passes %d bad images and stops %d good ones, so those do not count",
 			r.Name,
-			r.missed,
-			r.stopped,
-		).With("recipe", r.Name).With("bad", r.missed).With("good", r.stopped))
+			missed,
+			stopped,
+		).With("recipe", r.Name).With("bad", missed).With("good", stopped))
 	}
 	if r.refused > 0 {
 		notes = append(notes, inspection.Problemf("OPTIMIZE_NOT_JUDGED",

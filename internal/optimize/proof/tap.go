@@ -7,7 +7,6 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -19,7 +18,10 @@ type tap struct {
 	model   inspection.ModelRef
 	observe func(run) error // observe may be nil.
 	// isOn is false while the engine warms a model up, because those runs see no image.
-	isOn  bool
+	isOn bool
+	// clock is the CPU time of this process, because the wall clock would mostly show how long a process of low
+	// priority has waited for the line.
+	clock func() time.Duration
 	times []time.Duration
 }
 
@@ -35,8 +37,7 @@ func (t *tap) reset() {
 	t.times = nil
 }
 
-// medianTime returns the CPU time for one input, and resets the tap. The wall clock would mostly show how long this
-// process of low priority has waited for the line.
+// medianTime returns the time for one input, and resets the tap.
 func (t *tap) medianTime() time.Duration {
 	defer t.reset()
 	if len(t.times) == 0 {
@@ -77,12 +78,12 @@ type tappedBatch struct {
 
 // Run implements backend.Batch.
 func (b *tappedBatch) Run() ([]decode.Output, error) {
-	start := plan.ProcessCPUTime()
+	start := b.tap.clock()
 	outputs, err := b.Batch.Run()
 	if err != nil || !b.tap.isOn {
 		return outputs, err
 	}
-	b.tap.times = append(b.tap.times, (plan.ProcessCPUTime()-start)/time.Duration(b.size))
+	b.tap.times = append(b.tap.times, (b.tap.clock()-start)/time.Duration(b.size))
 	if b.tap.observe != nil {
 		err = b.tap.observe(run{inputs: b.Inputs(), outputs: outputs, size: b.size})
 	}

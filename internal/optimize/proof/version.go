@@ -25,7 +25,7 @@ func (b *bench) newVersion(report *Report) (map[string][]byte, error) {
 		case c.Dropped.IsZero():
 			hasPassed = true
 			variants = append(slices.DeleteFunc(variants, isEarlier), c.Variant)
-		case c.Time > 0 && slices.ContainsFunc(variants, isEarlier):
+		case c.Time > 0 && c.Dropped.Code != codeNotFaster && slices.ContainsFunc(variants, isEarlier):
 			variants = slices.DeleteFunc(variants, isEarlier)
 			report.Notes = append(report.Notes, inspection.Problemf("OPTIMIZE_EARLIER_VARIANT",
 				"version %s has an earlier variant in %s, which may have the same fault: release a version without it",

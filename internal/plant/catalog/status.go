@@ -336,6 +336,8 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 		s.State = modelStates[l.State]
 		s.Devices = l.Devices
 		s.CPUOperators = l.CPUOperators
+		s.Graph = l.Graph
+		s.GraphReason = l.GraphReason
 		messages := slices.Concat([]string{l.Message}, l.RejectedVariants, l.Fallbacks,
 			[]string{l.Aliasing, m.CropWarning(), e.Note})
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {

@@ -173,6 +173,8 @@ func fromModel(m inspection.ModelStatus) *assayv1.Model {
 		Message:      m.Message,
 		Devices:      m.Devices,
 		CpuOperators: m.CPUOperators,
+		Graph:        m.Graph,
+		GraphReason:  m.GraphReason,
 	}
 	if m.Added.Number != 0 {
 		out.Added = proto.FromRevision(m.Added)

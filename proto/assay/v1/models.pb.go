@@ -105,7 +105,12 @@ type Model struct {
 	// Who added the version, when and why. Absent if the plant has not accepted the version's folder.
 	Added *Revision `protobuf:"bytes,12,opt,name=added,proto3" json:"added,omitempty"`
 	// The types of the operators, such as NonZero, that the preferred device's provider leaves to the CPU.
-	CpuOperators  []string `protobuf:"bytes,13,rep,name=cpu_operators,json=cpuOperators,proto3" json:"cpu_operators,omitempty"`
+	CpuOperators []string `protobuf:"bytes,13,rep,name=cpu_operators,json=cpuOperators,proto3" json:"cpu_operators,omitempty"`
+	// The graph that the preferred device runs, such as default or int8. Empty unless the version has variants and is
+	// loaded. The message names the recipes that run the graph default instead.
+	Graph string `protobuf:"bytes,14,opt,name=graph,proto3" json:"graph,omitempty"`
+	// Says why that graph runs, and when the graph default takes a second look.
+	GraphReason   string `protobuf:"bytes,15,opt,name=graph_reason,json=graphReason,proto3" json:"graph_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -229,6 +234,20 @@ func (x *Model) GetCpuOperators() []string {
 		return x.CpuOperators
 	}
 	return nil
+}
+
+func (x *Model) GetGraph() string {
+	if x != nil {
+		return x.Graph
+	}
+	return ""
+}
+
+func (x *Model) GetGraphReason() string {
+	if x != nil {
+		return x.GraphReason
+	}
+	return ""
 }
 
 // One input tensor of a model.
@@ -1407,7 +1426,7 @@ var File_assay_v1_models_proto protoreflect.FileDescriptor
 
 const file_assay_v1_models_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xab\x03\n" +
+	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x03\n" +
 	"\x05Model\x12$\n" +
 	"\x03ref\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x03ref\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12 \n" +
@@ -1423,7 +1442,9 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	" \x01(\tR\amessage\x12\x18\n" +
 	"\adevices\x18\v \x03(\tR\adevices\x12(\n" +
 	"\x05added\x18\f \x01(\v2\x12.assay.v1.RevisionR\x05added\x12#\n" +
-	"\rcpu_operators\x18\r \x03(\tR\fcpuOperators\"\x96\x01\n" +
+	"\rcpu_operators\x18\r \x03(\tR\fcpuOperators\x12\x14\n" +
+	"\x05graph\x18\x0e \x01(\tR\x05graph\x12!\n" +
+	"\fgraph_reason\x18\x0f \x01(\tR\vgraphReason\"\x96\x01\n" +
 	"\n" +
 	"ModelInput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +

@@ -314,7 +314,8 @@ type Optimization struct {
 	// Why an optimisation has failed. Only GetOptimization sets it.
 	Problem *Problem `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
 	// The median CPU time of the float graph for one input, on one thread.
-	FloatTime  *durationpb.Duration     `protobuf:"bytes,5,opt,name=float_time,json=floatTime,proto3" json:"float_time,omitempty"`
+	FloatTime *durationpb.Duration `protobuf:"bytes,5,opt,name=float_time,json=floatTime,proto3" json:"float_time,omitempty"`
+	// Empty if the version has its variant already, which a note then says.
 	Candidates []*OptimizationCandidate `protobuf:"bytes,6,rep,name=candidates,proto3" json:"candidates,omitempty"`
 	// The recipes under which the candidates were compared with the float graph.
 	Recipes []*ComparedRecipe `protobuf:"bytes,7,rep,name=recipes,proto3" json:"recipes,omitempty"`
@@ -445,12 +446,20 @@ type OptimizationCandidate struct {
 	Precision string `protobuf:"bytes,2,opt,name=precision,proto3" json:"precision,omitempty"`
 	// Why the candidate was dropped. It is absent if the candidate is in the new version.
 	Dropped *Problem `protobuf:"bytes,3,opt,name=dropped,proto3" json:"dropped,omitempty"`
-	// Like Optimization.float_time. It is absent if the candidate was dropped before it ran.
+	// Like Optimization.float_time, including the second looks. It is absent if the candidate was dropped before it ran.
 	Time *durationpb.Duration `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
-	// The largest change of a defect's score, from 0 to 1.
+	// The largest change of a score that can decide a verdict, from 0 to 1.
 	LargestChange float64 `protobuf:"fixed64,5,opt,name=largest_change,json=largestChange,proto3" json:"largest_change,omitempty"`
 	// The number of scores that were compared.
-	Scores        int32 `protobuf:"varint,6,opt,name=scores,proto3" json:"scores,omitempty"`
+	Scores int32 `protobuf:"varint,6,opt,name=scores,proto3" json:"scores,omitempty"`
+	// The float graph judges an image again if one of its scores lies within this distance of a threshold.
+	Band float64 `protobuf:"fixed64,7,opt,name=band,proto3" json:"band,omitempty"`
+	// The share of frames that need such a second look, from 0 to 1, if 95 parts in 100 are good.
+	SecondLookShare float64 `protobuf:"fixed64,8,opt,name=second_look_share,json=secondLookShare,proto3" json:"second_look_share,omitempty"`
+	// The number of bad parts that have tested the candidate, under the recipe that has the fewest.
+	BadParts int32 `protobuf:"varint,9,opt,name=bad_parts,json=badParts,proto3" json:"bad_parts,omitempty"`
+	// The names of the images on which the candidate loses a defect, or newly stops a good part.
+	WrongImages   []string `protobuf:"bytes,10,rep,name=wrong_images,json=wrongImages,proto3" json:"wrong_images,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -525,6 +534,34 @@ func (x *OptimizationCandidate) GetScores() int32 {
 		return x.Scores
 	}
 	return 0
+}
+
+func (x *OptimizationCandidate) GetBand() float64 {
+	if x != nil {
+		return x.Band
+	}
+	return 0
+}
+
+func (x *OptimizationCandidate) GetSecondLookShare() float64 {
+	if x != nil {
+		return x.SecondLookShare
+	}
+	return 0
+}
+
+func (x *OptimizationCandidate) GetBadParts() int32 {
+	if x != nil {
+		return x.BadParts
+	}
+	return 0
+}
+
+func (x *OptimizationCandidate) GetWrongImages() []string {
+	if x != nil {
+		return x.WrongImages
+	}
+	return nil
 }
 
 // The images on which the candidates were compared under one recipe. None of them calibrated the int8 graph.
@@ -626,14 +663,19 @@ const file_assay_v1_optimization_proto_rawDesc = "" +
 	"\x05model\x18\t \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x14\n" +
 	"\x05draft\x18\n" +
 	" \x01(\tR\x05draft\x12'\n" +
-	"\x05notes\x18\v \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xea\x01\n" +
+	"\x05notes\x18\v \x03(\v2\x11.assay.v1.ProblemR\x05notes\"\xea\x02\n" +
 	"\x15OptimizationCandidate\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x1c\n" +
 	"\tprecision\x18\x02 \x01(\tR\tprecision\x12+\n" +
 	"\adropped\x18\x03 \x01(\v2\x11.assay.v1.ProblemR\adropped\x12-\n" +
 	"\x04time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12%\n" +
 	"\x0elargest_change\x18\x05 \x01(\x01R\rlargestChange\x12\x16\n" +
-	"\x06scores\x18\x06 \x01(\x05R\x06scores\"N\n" +
+	"\x06scores\x18\x06 \x01(\x05R\x06scores\x12\x12\n" +
+	"\x04band\x18\a \x01(\x01R\x04band\x12*\n" +
+	"\x11second_look_share\x18\b \x01(\x01R\x0fsecondLookShare\x12\x1b\n" +
+	"\tbad_parts\x18\t \x01(\x05R\bbadParts\x12!\n" +
+	"\fwrong_images\x18\n" +
+	" \x03(\tR\vwrongImages\"N\n" +
 	"\x0eComparedRecipe\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x10\n" +
 	"\x03bad\x18\x02 \x01(\x05R\x03bad\x12\x12\n" +

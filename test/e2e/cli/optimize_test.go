@@ -57,14 +57,21 @@ func TestOptimizedVersionIsProvenAndReplayedWhereItCanRun(t *testing.T) {
 
 	wantOutput(without, "assayd runtime install openvino", "models", "optimize", "fine", images)
 	wantOutput(with, "at least 10 bad and 20 good", "models", "optimize", "fine")
-	wantOutput(with, `int8 is dropped: it loses a defect under recipe coarse \(.*faint.png`,
+	wantOutput(with, `int8 is dropped: it loses a defect under recipe coarse \(.*faint.png.*\n.*wrong: .*faint.png`,
 		"models", "optimize", "coarse", images)
 
 	with.MustAssay("collection", "add", "fine", images)
-	report := wantOutput(with, "kept as openvino-int8", "models", "optimize", "fine")
+	report := wantOutput(
+		with,
+		`(?s)kept as openvino-int8.*int8 lost none of \d+ bad parts, so up to \d+ in`,
+		"models",
+		"optimize",
+		"fine",
+	)
 	wantOutput(without, `fine@1 +yes`, "models")
 	draft := regexp.MustCompile(`release ([0-9a-f]{12})`).FindStringSubmatch(report)[1]
 	without.MustAssay("recipes", "release", draft, "--reason", "faster")
 	wantOutput(without, `with graph openvino-int8 of model fine@2`, "audit", "--action", "replay.start", "--json")
 	wantOutput(without, `fine@2 +yes +ready`, "models")
+	testutil.WantText(t, with.MustAssay("models", "optimize", "fine"), "version 2 already has its variant")
 }

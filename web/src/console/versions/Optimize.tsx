@@ -9,6 +9,7 @@ import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { ModelRef, Optimization, OptimizationCandidate, Problem } from '../../wire.gen.ts'
 import { secondsOf } from '../system/format.ts'
+import { upperLimit } from '../teach/confidence.ts'
 import { ErrorText, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -34,6 +35,23 @@ const Reason = ({ problem }: { problem: Problem }) => (
   </>
 )
 
+/** Says why a candidate was dropped, or how much the comparison proves about a kept one. */
+function Explanation({ candidate }: { candidate: OptimizationCandidate }) {
+  const text = useTexts(optimizeTexts)
+  const { precision, dropped, badParts, wrongImages } = candidate
+  return (
+    <p>
+      <b>{precision}</b>{' '}
+      {dropped ? (
+        <Reason problem={dropped} />
+      ) : (
+        text.couldLose(badParts, ...upperLimit(0, badParts))
+      )}{' '}
+      {wrongImages.length > 0 && text.wrongImages(wrongImages.join(', '))}
+    </p>
+  )
+}
+
 type Row = Pick<OptimizationCandidate, 'precision' | 'time'> & Partial<OptimizationCandidate>
 
 function Candidates({ outcome }: { outcome: Optimization }) {
@@ -45,6 +63,9 @@ function Candidates({ outcome }: { outcome: Optimization }) {
   const time = figure((seconds) => `${(1000 * seconds).toFixed(1)} ms`)
   const speed = figure((seconds) => `${(floatTime / seconds).toFixed(2)}×`)
   const change = figure((_, row) => row.largestChange?.toFixed(3))
+  const secondLooks = figure((_, { secondLookShare: share }) =>
+    share === undefined ? undefined : `${(100 * share).toFixed(1)} %`,
+  )
   const result = ({ variant, dropped }: Row) =>
     variant ? (
       <Status tone={dropped ? 'neutral' : 'good'}>{dropped ? text.dropped : text.kept}</Status>
@@ -63,17 +84,13 @@ function Candidates({ outcome }: { outcome: Optimization }) {
           { title: text.time, cell: time, kind: 'number' },
           { title: text.speed, cell: speed, kind: 'number' },
           { title: text.change, cell: change, kind: 'number' },
+          { title: text.secondLooks, cell: secondLooks, kind: 'number' },
           { title: text.result, cell: result },
         ]}
       />
-      {outcome.candidates.map(
-        ({ precision, dropped }) =>
-          dropped && (
-            <p key={precision}>
-              <b>{precision}</b> <Reason problem={dropped} />
-            </p>
-          ),
-      )}
+      {outcome.candidates.map((it) => (
+        <Explanation key={it.precision} candidate={it} />
+      ))}
     </>
   )
 }
@@ -95,12 +112,14 @@ function Outcome({ outcome }: { outcome: Optimization }) {
           <ProblemText problem={note} />
         </p>
       ))}
-      <Note tone={model && !problem ? 'good' : 'warning'}>
-        <p role="status">
-          {problem && <Reason problem={problem} />}
-          {!problem && (model ? text.saved(formatModels(model, t)) : text.nothing)}
-        </p>
-      </Note>
+      {(problem || candidates.length > 0) && (
+        <Note tone={model && !problem ? 'good' : 'warning'}>
+          <p role="status">
+            {problem && <Reason problem={problem} />}
+            {!problem && (model ? text.saved(formatModels(model, t)) : text.nothing)}
+          </p>
+        </Note>
+      )}
     </>
   )
 }

@@ -24,8 +24,12 @@ export const optimization = {
     `It misses defects of ${p.recipe}, ${p.count} in all. One is in ${p.image}.`,
   OPTIMIZE_STOPS_GOOD: (p: Params) =>
     `It newly stops ${p.count} of the ${p.total} good images of ${p.recipe}. The limit is ${p.percent} %.`,
-  OPTIMIZE_MOVES_SCORES: (p: Params) =>
-    `It changes ${p.count} of the ${p.total} scores of ${p.recipe} by more than ${p.move}. The limit is ${p.percent} %.`,
+  OPTIMIZE_BAND_TOO_WIDE: (p: Params) =>
+    `It changes a score of ${p.image} by ${p.change}. That needs a second look within ${p.band} of each threshold, which is too wide for a model that shows no score below ${p.floor}.`,
+  OPTIMIZE_NOT_FASTER: (p: Params) =>
+    `It is no faster than the present model, with a second look at ${p.percent} % of the images.`,
+  OPTIMIZE_HAS_VARIANT: (p: Params) =>
+    `Version ${p.version} already has its faster graph in ${p.precision}, which covers all of the model’s products.`,
   OPTIMIZE_FLOAT_MISTAKES: (p: Params) =>
     `The present model is wrong on ${p.bad} bad and ${p.good} good images of ${p.recipe}, so those do not count.`,
   OPTIMIZE_NOT_JUDGED: (p: Params) =>

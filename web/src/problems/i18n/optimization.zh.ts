@@ -23,8 +23,11 @@ export const optimization: typeof en = {
     `它会漏检 ${p.recipe} 的 ${p.count} 个缺陷，例如 ${p.image} 中的缺陷。`,
   OPTIMIZE_STOPS_GOOD: (p) =>
     `在 ${p.recipe} 的 ${p.total} 张良品图像中，它会多拦下 ${p.count} 张。上限为 ${p.percent} %。`,
-  OPTIMIZE_MOVES_SCORES: (p) =>
-    `在 ${p.recipe} 的 ${p.total} 个得分中，有 ${p.count} 个变化超过 ${p.move}。上限为 ${p.percent} %。`,
+  OPTIMIZE_BAND_TOO_WIDE: (p) =>
+    `它使 ${p.image} 的一个得分变化了 ${p.change}，因此每个阈值两侧 ${p.band} 以内都需要复核。模型不显示低于 ${p.floor} 的得分，这个范围对它来说太宽。`,
+  OPTIMIZE_NOT_FASTER: (p) => `算上对 ${p.percent} % 图像的复核，它并不比当前模型快。`,
+  OPTIMIZE_HAS_VARIANT: (p) =>
+    `版本 ${p.version} 已有更快的 ${p.precision} 计算图，且适用于使用此模型的所有产品。`,
   OPTIMIZE_FLOAT_MISTAKES: (p) =>
     `当前模型判错了 ${p.recipe} 的 ${p.bad} 张不良图像和 ${p.good} 张良品图像，这些图像不计入比较。`,
   OPTIMIZE_NOT_JUDGED: (p) => `${p.recipe} 无法判定其中 ${p.count} 张图像，这些图像不计入比较。`,

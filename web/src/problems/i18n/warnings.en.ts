@@ -136,7 +136,7 @@ export const warnings = {
   MODEL_FALLBACK: (p: Params) =>
     `The model ${p.model} runs on ${p.device}, but not in the fastest way. If parts are late, check the device’s driver and how the model was exported.`,
   MODEL_VARIANT_UNUSED: (p: Params) =>
-    `A variant of the model ${p.model} has not shown on this node that it finds defects, so another variant runs. In a new version of the model, add a good and a bad sample image, or correct the variant.`,
+    `A variant of the model ${p.model} has not shown that it finds defects on this node, or under the rules of one product, so another variant runs. If the rules have changed, make the model faster again. Otherwise add a good and a bad sample image in a new version of the model, or correct the variant.`,
   MODEL_UNCHECKED_ON_DEVICE: (p: Params) =>
     `The model ${p.model} runs on ${p.device}, but its self-test has no good part. Add one to a new version with \`assayd golden\`.`,
   MODEL_TOO_NEW: (p: Params) =>

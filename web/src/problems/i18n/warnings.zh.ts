@@ -111,7 +111,7 @@ export const warnings: typeof en = {
   MODEL_FALLBACK: (p) =>
     `模型 ${p.model} 在 ${p.device} 上运行，但未采用最快的方式。如果检测超时，请检查设备驱动程序和模型的导出方式。`,
   MODEL_VARIANT_UNUSED: (p) =>
-    `模型 ${p.model} 的一个变体未能在此节点上证明可以检出缺陷，已改用其他变体。请在模型的新版本中加入良品和不良品的样本图像，或更正该变体。`,
+    `模型 ${p.model} 的一个变体未能在此节点上或在某个产品的规则下证明可以检出缺陷，已改用其他变体。如果规则已更改，请重新为模型提速。否则请在模型的新版本中加入良品和不良品的样本图像，或更正该变体。`,
   MODEL_UNCHECKED_ON_DEVICE: (p) =>
     `模型 ${p.model} 在 ${p.device} 上运行，但其自检数据中没有良品。请用 \`assayd golden\` 在新版本中添加。`,
   MODEL_TOO_NEW: (p) => `此版本的 Assay 无法读取模型 ${p.model}。请升级节点。`,

@@ -4,6 +4,7 @@ const en = {
   title: (model: string) => `Make ${model} faster`,
   about:
     'Assay tries the model in bfloat16 and in int8, and compares both with the present model on the images of its products. ' +
+    'Near a threshold, the present model takes a second look, and its answer counts. ' +
     'What passes becomes a new version in a draft. The line is not affected until you release that draft.',
   needs:
     'Each product needs at least 10 bad and 20 good images. For int8 it needs more, with at least two of each defect class.',
@@ -17,6 +18,10 @@ const en = {
   time: 'CPU time',
   speed: 'Speed',
   change: 'Largest change',
+  secondLooks: 'Second looks',
+  couldLose: (parts: number, count: number, of: number) =>
+    `It lost none of ${parts} bad parts, so up to ${count} in ${of} could be lost.`,
+  wrongImages: (names: string) => `It gets these images wrong: ${names}`,
   result: 'Result',
   present: 'Present model',
   kept: 'Kept',
@@ -32,6 +37,7 @@ const zh: typeof en = {
   title: (model) => `为 ${model} 提速`,
   about:
     'Assay 会尝试以 bfloat16 和 int8 运行模型，并用其产品的图像与当前模型比较。' +
+    '得分接近阈值时，由当前模型复核，并以其结果为准。' +
     '通过比较的将成为新版本并存入草稿。发布该草稿之前，产线不受影响。',
   needs: '每个产品至少需要 10 张不良图像和 20 张良品图像。int8 需要更多，且每个缺陷类别至少两张。',
   start: '开始',
@@ -44,6 +50,10 @@ const zh: typeof en = {
   time: 'CPU 时间',
   speed: '速度',
   change: '最大变化',
+  secondLooks: '复核比例',
+  couldLose: (parts, count, of) =>
+    `${parts} 个不良件无一漏检，因此每 ${of} 个中最多可能漏检 ${count} 个。`,
+  wrongImages: (names) => `它判错了这些图像：${names}`,
   result: '结果',
   present: '当前模型',
   kept: '保留',
