@@ -1,6 +1,10 @@
 package decode
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
 
 // yolov8 decodes Ultralytics' YOLOv8, v9, 11, 12 and 26 without built-in NMS. Each column holds a box in input pixels,
 // class scores and optional mask coefficients or an angle. One column can yield several classes.
@@ -25,7 +29,13 @@ func (d *yolov8) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	}
 	defer l.release()
 	at := func(k, anchor int) float32 { return out.data[k*anchors+anchor] }
+	// Nearly all values lie between 0 and the floor. The bits of such floats are ordered like their values, and those
+	// of a negative float are larger, so one comparison skips them.
+	floor := math.Float32bits(float32(d.floor))
 	for i, v := range out.data[4*anchors : size*anchors] {
+		if math.Float32bits(v) < floor {
+			continue
+		}
 		s, ok := clampScore(v)
 		if !ok {
 			return Answer{}, out.scoreRangeError(4*anchors + i)
