@@ -28,7 +28,8 @@ const (
 // uncheckedLine is a node whose model has no golden set, so that only a part can expose a blind GPU.
 type uncheckedLine struct {
 	*testutil.Node
-	sent int
+	product string // product is the recipe that the cameras name.
+	sent    int
 }
 
 func newUncheckedLine(t *testing.T) *uncheckedLine {
@@ -38,16 +39,20 @@ func newUncheckedLine(t *testing.T) *uncheckedLine {
 	spot(n)
 	manifest := models.WithoutSections([]byte(spotManifest), "golden")
 	testutil.WriteFile(t, modelPath(n, spotModel, models.ManifestFile), manifest)
-	const recipe = "name: spot\nmodel: spot\nbudget: %v\nfallback: REVIEW\nclasses: {spot: {reject_at: 0.5}}\n" +
+	n.WriteRecipe("spot.yaml", uncheckedRecipe(spotModel))
+	return &uncheckedLine{Node: n, product: spotModel}
+}
+
+func uncheckedRecipe(name string) string {
+	const recipe = "name: %s\nmodel: spot\nbudget: %v\nfallback: REVIEW\nclasses: {spot: {reject_at: 0.5}}\n" +
 		"image: {refuse_repeated: false}\n"
-	n.WriteRecipe("spot.yaml", fmt.Sprintf(recipe, testutil.LongBudget))
-	return &uncheckedLine{Node: n}
+	return fmt.Sprintf(recipe, name, testutil.LongBudget)
 }
 
 // send sends a part under a new serial.
 func (l *uncheckedLine) send(cam *camera.Stream, spot byte) *camera.Ticket {
 	l.sent++
-	f := newPart(spotModel, spot == goodSpot, inspection.FormatPNG, spotImage(l.Node, spot)).frame
+	f := newPart(l.product, spot == goodSpot, inspection.FormatPNG, spotImage(l.Node, spot)).frame
 	f.Serial = fmt.Sprint("PART-", l.sent)
 	return l.Send(cam, f)
 }
@@ -108,6 +113,23 @@ func (l *uncheckedLine) containments() []*assayv1.Containment {
 	return list.GetContainments()
 }
 
+// exposeDevice sends bad parts until one fails. That may take several, because the CPU checks only a sample.
+func (l *uncheckedLine) exposeDevice(cam *camera.Stream) {
+	l.T.Helper()
+	l.Process.Eventually("the CPU takes over", func() error {
+		if r := l.result(l.send(cam, badSpot)); r.Primary().Verdict != inspection.Fail {
+			return fmt.Errorf("the bad part is %v", r.Primary().Verdict)
+		}
+		return nil
+	})
+}
+
+func (l *uncheckedLine) collectDefect() {
+	folder := l.T.TempDir()
+	testutil.WriteFile(l.T, filepath.Join(folder, "defect", "spot.png"), spotImage(l.Node, badSpot))
+	l.MustAssay("collection", "add", spotModel, folder)
+}
+
 func TestPartsThatABlindDevicePassedAreHeld(t *testing.T) {
 	t.Parallel()
 	l := newUncheckedLine(t)
@@ -115,13 +137,7 @@ func TestPartsThatABlindDevicePassedAreHeld(t *testing.T) {
 	cam, second := l.NewCamera("cam"), l.NewCamera("second")
 	good := l.wantJudged(second, goodSpot, inspection.Pass, blindDevice)
 	escaped := l.wantJudged(cam, badSpot, inspection.Pass, blindDevice)
-	// The CPU checks only a sample, so it may take several bad parts to expose the device.
-	l.Process.Eventually("the CPU takes over", func() error {
-		if r := l.result(l.send(cam, badSpot)); r.Primary().Verdict != inspection.Fail {
-			return fmt.Errorf("the bad part is %v", r.Primary().Verdict)
-		}
-		return nil
-	})
+	l.exposeDevice(cam)
 	l.waitInterlock(isHeld, good, escaped)
 	l.waitInterlock(mayPass, l.wantJudged(cam, goodSpot, inspection.Pass, cpu))
 	id := l.containments()[0].GetId()
@@ -149,9 +165,7 @@ func TestBlindDevicePassesNoPartIfTheCollectionHasADefect(t *testing.T) {
 	t.Parallel()
 	l := newUncheckedLine(t)
 	l.StartWithFailpoint("").WaitReady()
-	folder := t.TempDir()
-	testutil.WriteFile(t, filepath.Join(folder, "defect", "spot.png"), spotImage(l.Node, badSpot))
-	l.MustAssay("collection", "add", spotModel, folder)
+	l.collectDefect()
 	l.Stop()
 
 	l.StartWithFailpoint(blindGPU).WaitReady()
@@ -162,6 +176,43 @@ func TestBlindDevicePassesNoPartIfTheCollectionHasADefect(t *testing.T) {
 	if all := l.containments(); len(all) > 0 {
 		t.Errorf("got %v, want no containment, because the device has judged nothing", all)
 	}
+}
+
+func TestPartsFromBeforeAChangeoverAreHeldToo(t *testing.T) {
+	t.Parallel()
+	l := newUncheckedLine(t)
+	l.WriteRecipe("next.yaml", uncheckedRecipe("next"))
+	l.StartWithFailpoint(blindGPU).WaitReady()
+	cam := l.NewCamera("cam")
+	earlier := l.wantJudged(cam, goodSpot, inspection.Pass, blindDevice)
+	l.product = "next"
+	l.exposeDevice(cam)
+	l.waitInterlock(isHeld, earlier)
+	l.product = spotModel
+	l.wantJudged(cam, badSpot, inspection.Fail, cpu)
+}
+
+// The restored node refuses the device before its first frame, so only the backup can tell it about unchecked parts.
+func TestPartsFromBeforeARestoreAreHeldToo(t *testing.T) {
+	t.Parallel()
+	old := newUncheckedLine(t)
+	old.StartWithFailpoint(blindGPU).WaitReady()
+	earlier := old.wantJudged(old.NewCamera("cam"), goodSpot, inspection.Pass, blindDevice)
+	file := filepath.Join(t.TempDir(), "backup.tar.zst")
+	testutil.MustRun(t, testutil.Command(t, "assayd", "backup", file, "--set", "node.data_dir="+old.DataPath()))
+	old.Stop()
+
+	dir := "node.data_dir=" + testutil.ShortTempDir(t)
+	testutil.MustRun(t, testutil.Command(t, "assayd", "restore", file, "--set", dir))
+	l := &uncheckedLine{Node: testutil.NewEmptyChildNode(t, dir, "models.dir="), product: spotModel, sent: old.sent}
+	l.Line = old.Line
+	l.StartWithFailpoint("").WaitReady()
+	l.collectDefect()
+	l.Stop()
+	l.StartWithFailpoint(blindGPU).WaitReady()
+	l.waitInterlock("VERDICT_REVIEW", earlier) // The refusal itself names the restore, which an admin can lift.
+	l.waitWarning("containment", blindDevice)
+	l.wantJudged(l.NewCamera("cam"), badSpot, inspection.Fail, cpu)
 }
 
 func TestIntegrationForwardedPartsThatABlindDevicePassedAreHeld(t *testing.T) {
