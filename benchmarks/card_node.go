@@ -39,6 +39,7 @@ func (r *cardRun) measureNode(ctx context.Context, w *cardWorkload, c *CardColum
 		device = "simulated"
 	}
 	began := time.Now()
+	config.startTimeout = ampleBudget
 	if !r.Quick {
 		config.startTimeout = 90 * time.Second // A node that cannot load its model must not use up the card's time.
 	}
@@ -53,7 +54,7 @@ func (r *cardRun) measureNode(ctx context.Context, w *cardWorkload, c *CardColum
 		err = errors.Join(err, r.keepLog(config.benchmarkID(), n.Log.String()), os.RemoveAll(n.config.dir))
 	}()
 	if r.Quick {
-		n.options.DrainTimeout = 2 * time.Minute
+		n.options.DrainTimeout = ampleBudget
 	} else if _, err := n.runClosedLoop(ctx, r.Unit/3); err != nil { // This warms the node up.
 		return err
 	}

@@ -186,7 +186,7 @@ func (r *cardRun) loneLatency(ctx context.Context, s target, rate float64) (floa
 		schedule = append(schedule, loadgen.Arrival{At: time.Duration(i) * gap, Stream: -1, FrameIndex: i})
 	}
 	s.resume()
-	outcomes, err := s.runOpenLoop(ctx, schedule, time.Minute)
+	outcomes, err := s.runOpenLoop(ctx, schedule, ampleBudget)
 	report := loadgen.NewReport(outcomes)
 	if faults := (runResult{report: report, fallbackReasons: reasons(outcomes)}).voidReason(); faults != "" {
 		return 0, errors.Join(err, errors.New("lone frames: "+faults))

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
 	"github.com/assay-vision/assay/inspection"
@@ -414,11 +415,14 @@ func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 // allows 60 s per frame, so that no frame is refused for lack of time.
 func (w *peerWorkload) writeRecipe(rules string) error {
 	w.keeps = "the images of frames that do not pass, which is the default"
-	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses: {%s}\n"+
+	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: %v\nclasses: {%s}\n"+
 		"image: {refuse_repeated: false}\n",
-		w.model, peerReportAt, rules)
+		w.model, peerReportAt, ampleBudget, rules)
 	return os.WriteFile(filepath.Join(w.recipes(), w.model+".yaml"), []byte(text), 0o600)
 }
+
+// ampleBudget is a time that no frame needs, not even one whose tiles run on a software adapter.
+const ampleBudget = 10 * time.Minute
 
 func runProgram(ctx context.Context, program string, args ...string) error {
 	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
