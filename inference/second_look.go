@@ -59,7 +59,8 @@ func (e *Engine) inspectTwice(
 	in *instance,
 	standing schedule.Standing,
 ) (inspection.Judgement, error) {
-	defer e.keepInstance(in)()
+	release := e.keepInstance(in)
+	defer release()
 	first, err := e.inspectWith(ctx, job, in, standing)
 	if !errors.Is(err, errCloseCall) {
 		return first, err
