@@ -24,13 +24,9 @@ type Accelerator struct {
 	active  sync.WaitGroup // active counts the batches that have samples without a reply.
 
 	// taken is the share of the device that the running batches take, in units of 1/wholeDevice. Batcher.mu guards this
-	// field and the following ones.
-	taken   int
-	running int
-	// runTime is the time that all batches together have been running, up to the moment `updated`.
-	runTime time.Duration
-	updated time.Time
-	timer   *time.Timer // timer calls dispatch when the queue has asked to wait.
+	// field and the next.
+	taken int
+	timer *time.Timer // timer calls dispatch when the queue has asked to wait.
 }
 
 // wholeDevice can be divided by any number of lanes up to 16.
@@ -42,8 +38,7 @@ type laneRun struct {
 	lane     *Lane
 	requests []*request
 	start    time.Time
-	// runTimeBefore is Accelerator.runTime at the start.
-	runTimeBefore time.Duration
+	batch    *schedule.LaneBatch
 }
 
 // NewAccelerator returns an idle batcher. The error wraps inspection.ErrInvalid.
@@ -71,13 +66,7 @@ func (a *Accelerator) wake(int) { a.dispatch() }
 func (*Accelerator) noteAnswered() {}
 
 // priorCurve assumes that each batch has a large fixed cost.
-func (*Accelerator) priorCurve(m Model) schedule.Curve {
-	curve := schedule.OverheadCurve(m.BatchSizes())
-	for i, p := range curve {
-		curve[i].Lanes = lanesOf(m).Count(p.Size)
-	}
-	return curve
-}
+func (*Accelerator) priorCurve(m Model) schedule.Curve { return schedule.OverheadCurve(m.BatchSizes()) }
 
 func lanesOf(m Model) *Lanes {
 	return m.(*Lanes) //nolint:forcetypeassert // See Model.
@@ -112,12 +101,12 @@ func (a *Accelerator) next() (_ *laneRun, dropped []*request) {
 		return nil, nil
 	}
 	now := time.Now()
-	d := a.queue.Next(0, now)
+	d, batch := a.queue.NextOnLane(now)
 	a.metrics.depth.Sub(float64(len(d.Batch) + len(d.Dropped)))
 	if d.Wait > 0 {
 		a.timer = time.AfterFunc(d.Wait, a.dispatch)
 	}
-	if len(d.Batch) == 0 {
+	if batch == nil {
 		return nil, requestsOf(d.Dropped)
 	}
 	m := lanesOf(d.Batch[0].Session)
@@ -125,19 +114,11 @@ func (a *Accelerator) next() (_ *laneRun, dropped []*request) {
 	idle := m.idle[size]
 	m.idle[size] = idle[:len(idle)-1]
 	a.taken += wholeDevice / m.counts[size]
-	a.addRunning(1, now)
+	a.busy.add(1)
 	a.started.Add(1)
 	a.active.Add(1)
-	run := &laneRun{m, idle[len(idle)-1], requestsOf(d.Batch), now, a.runTime}
+	run := &laneRun{m, idle[len(idle)-1], requestsOf(d.Batch), now, batch}
 	return run, requestsOf(d.Dropped)
-}
-
-// addRunning changes the number of running batches by n. a.mu must be held.
-func (a *Accelerator) addRunning(n int, now time.Time) {
-	a.runTime += time.Duration(a.running) * now.Sub(a.updated)
-	a.updated = now
-	a.running += n
-	a.busy.add(n)
 }
 
 // freeLane gives a batch's lane and its share of the device back. If the batch has succeeded, its time corrects the
@@ -150,13 +131,8 @@ func (a *Accelerator) freeLane(run *laneRun, succeeded bool) {
 	took := max(now.Sub(run.start), 1)
 	m.idle[size] = append(m.idle[size], run.lane)
 	a.taken -= wholeDevice / m.counts[size]
-	a.addRunning(-1, now)
-	if succeeded {
-		a.queue.ObserveLane(m, size, took, float64(a.runTime-run.runTimeBefore)/float64(took), now)
-	}
-	if a.running == 0 {
-		a.queue.FinishAll(now)
-	}
+	a.busy.add(-1)
+	a.queue.FinishLane(run.batch, succeeded, now)
 	a.mu.Unlock()
 	if succeeded && m.onRun != nil {
 		m.onRun(size, took)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/backend"
 	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -56,6 +57,7 @@ func TestUrgentSampleTakesTheNextFreeLane(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSession{sizes: []int{1}, takes: 12 * ms}
 		a, lanes := startAccelerator(t, s, 3)
+		mustSucceed(t, a.SetCurve(lanes, schedule.Curve{{Size: 1, Expected: 4 * ms, P99: 4 * ms, Speedup: 3}}))
 		var callers sync.WaitGroup
 		send := func(number uint32, budget time.Duration) {
 			opts := Options{Deadline: time.Now().Add(budget)}

@@ -82,7 +82,6 @@ func (r *laneReplica) curve(measured *plan.Plan) (c schedule.Curve) {
 			Size:     size,
 			Expected: max(busy.Median/time.Duration(n), 1),
 			P99:      max(max(busy.P99, busy.Median)/time.Duration(n), 1),
-			Lanes:    n,
 			Speedup:  min(busy.Rate()/alone.Rate(), float64(n)),
 		})
 	}

@@ -14,14 +14,12 @@ const minBatchGain = 1.03
 // Point says how long one batch occupies an executor.
 //
 // An accelerator is one executor, whose lanes share its time. Suppose that a run needs 8 ms for copies that can overlap
-// and 4 ms of computing that cannot. With three lanes a batch then ends every 4 ms, so Expected is 4 ms, and both Lanes
-// and Speedup are 3.
+// and 4 ms of computing that cannot. With three lanes a batch then ends every 4 ms, so Expected is 4 ms, and Speedup
+// is 3.
 type Point struct {
 	Size     int           // Size is the number of samples in the batch, including any padding.
 	Expected time.Duration // mean run time
 	P99      time.Duration // 99th percentile; at least Expected
-	// Lanes is how many batches of this size the executor has in progress when it is busy. 0 means 1.
-	Lanes int
 	// Speedup is the throughput of all lanes over that of one. 0 means 1.
 	Speedup float64
 }
@@ -29,15 +27,6 @@ type Point struct {
 // alone converts a time of the executor to the latency of a batch that has the executor to itself.
 func (p Point) alone(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * max(p.Speedup, 1))
-}
-
-// underLoad converts a time of the executor to the latency of a batch while all lanes are busy.
-func (p Point) underLoad(d time.Duration) time.Duration { return d * time.Duration(max(p.Lanes, 1)) }
-
-// deviceTime converts a batch's latency to the time for which it has occupied the executor. The argument `running` is
-// the mean number of batches that were in progress meanwhile.
-func (p Point) deviceTime(latency time.Duration, running float64) time.Duration {
-	return time.Duration(float64(latency) / max(min(running, float64(p.Lanes)), p.Speedup, 1))
 }
 
 // Curve describes how a model's run time depends on the batch size. It has one Point for each supported size, in

@@ -93,7 +93,7 @@ func (q *Queue[K, V]) fillBatch(
 		fill := time.Duration(0)
 		earliest := noDeadline
 		for _, s := range candidates {
-			if len(members) < p.Size && t+p.underLoad(p.P99)+fill+s.fill <= min(earliest, s.due) {
+			if len(members) < p.Size && t+p.alone(p.P99)+fill+s.fill <= min(earliest, s.due) {
 				members = append(members, s)
 				fill += s.fill
 				earliest = min(earliest, s.due)

@@ -26,7 +26,7 @@ func (q *Queue[K, V]) fairBatch(t time.Duration) (*lane[K, V], window) {
 func (q *Queue[K, V]) chargeLines(r *runningBatch, batch []*Sample[K, V], now time.Time) {
 	contended := q.arbiter.isContended()
 	largest := r.estimate.current[r.estimate.efficient[len(r.estimate.efficient)-1]]
-	units := 1 / float64(len(batch))
+	units := r.share / float64(len(batch))
 	for _, s := range batch {
 		at := slices.IndexFunc(r.holds, func(h hold) bool { return h.account == s.account })
 		if at < 0 {
@@ -35,7 +35,8 @@ func (q *Queue[K, V]) chargeLines(r *runningBatch, batch []*Sample[K, V], now ti
 		}
 		charged := units
 		if !contended {
-			charged = min(units, float64(largest.Expected/time.Duration(largest.Size)+s.fill)/float64(r.expected))
+			needs := largest.Expected/time.Duration(largest.Size) + s.fill
+			charged = min(units, r.share*float64(needs)/float64(r.expected))
 		}
 		r.holds[at].samples++
 		r.holds[at].units += units

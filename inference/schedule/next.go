@@ -15,14 +15,19 @@ import (
 // highest throughput then goes first, so that one urgent sample cannot force a small batch (see docs/adr/0009). Skipped
 // samples stay in the queue. Bulk work without a deadline is throttled; see Yields.
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
+	q.finishBatch(executor, q.clock(now))
+	return q.decide(executor, 0, now)
+}
+
+// decide is Next for an idle executor on which a batch would first have to wait for `delay`.
+func (q *Queue[K, V]) decide(executor int, delay time.Duration, now time.Time) Decision[K, V] {
 	t := q.clock(now)
-	q.finishBatch(executor, t)
 	q.arbiter.Advance(now)
 	var d Decision[K, V]
 	for priority := range q.lanes {
 		d.Dropped = append(d.Dropped, q.dropInfeasible(priority, t)...)
 	}
-	l, w, wait := q.selectBatch(t)
+	l, w, wait := q.selectBatch(t + delay)
 	if l == nil {
 		d.Wait = wait
 		return d
@@ -35,11 +40,12 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	priority := priorityOf(first)
 	yields := Yields(first.Priority, first.Deadline)
 	q.classes.charge(priority, w.duration)
-	q.busyUntil[executor] = t + w.duration
+	q.busyUntil[executor] = t + delay + w.duration
 	*r = runningBatch{
 		priority: priority,
 		start:    t,
 		expected: w.duration,
+		share:    float64(w.duration) / float64(delay+l.estimate.pointFor(w.size).alone(w.duration)),
 		estimate: l.estimate,
 		count:    w.count,
 		guest:    first.Origin == inspection.OriginGuest,
@@ -117,6 +123,8 @@ type runningBatch struct {
 	priority int
 	start    time.Duration
 	expected time.Duration
+	// share is the part of the batch's latency for which it is expected to occupy the executor. It is 1 on a CPU.
+	share    float64
 	estimate *runEstimate // estimate predicts the run times of the batch's model.
 	count    int          // number of samples
 	guest    bool         // guest is true if the batch's first sample has inspection.OriginGuest.
@@ -126,18 +134,26 @@ type runningBatch struct {
 	ended     time.Duration
 }
 
-// finishBatch marks an executor as idle. The batch's priority was charged the expected run time in advance, so
-// finishBatch corrects that charge to the actual time.
+// used returns how long the batch has occupied its executor, if it ends at time t.
+func (r *runningBatch) used(t time.Duration) time.Duration {
+	return time.Duration(r.share * float64(t-r.start))
+}
+
+// finishBatch marks an executor as idle.
 func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
-	if q.busyUntil[executor] == idle {
-		return
+	if q.busyUntil[executor] != idle {
+		q.busyUntil[executor] = idle
+		q.release(&q.batches[executor], t)
 	}
-	q.busyUntil[executor] = idle
-	r := &q.batches[executor]
+}
+
+// release ends a batch's use of its executor. The batch's priority was charged the expected run time in advance, so
+// release corrects that charge to the actual time.
+func (q *Queue[K, V]) release(r *runningBatch, t time.Duration) {
 	r.ended = t
 	q.arbiter.finish(r.holds, q.epoch.Add(t))
 	r.holds = r.holds[:0]
-	q.classes.adjust(r.priority, t-r.start-r.expected)
+	q.classes.adjust(r.priority, r.used(t)-r.expected)
 }
 
 // FinishAll marks all executors as idle, without waiting for them to call Next.
@@ -182,7 +198,7 @@ func (q *Queue[K, V]) batchDelay(l *lane[K, V], w window, t time.Duration) time.
 	first := l.samples[0]
 	wait := q.config.MaxDelay - (t - first.arrived)
 	if p := l.estimate.current[largest]; first.due != noDeadline {
-		wait = min(wait, first.due-t-first.fill-p.underLoad(p.P99)-q.config.MaxDelay)
+		wait = min(wait, first.due-t-first.fill-p.alone(p.P99)-q.config.MaxDelay)
 	}
 	return max(wait, 0)
 }

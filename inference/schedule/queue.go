@@ -92,6 +92,7 @@ type Queue[K comparable, V any] struct {
 	// `idle`.
 	busyUntil []time.Duration
 	batches   []runningBatch // each executor's current batch
+	onLanes   []*LaneBatch   // an accelerator's batches in progress, the oldest first
 	estimates map[K]*runEstimate
 	fills     fillRates
 	classes   strideScheduler
@@ -192,14 +193,6 @@ func (q *Queue[K, V]) Unregister(session K) { delete(q.estimates, session) }
 func (q *Queue[K, V]) Observe(session K, size int, took time.Duration, now time.Time) {
 	if e := q.estimates[session]; e != nil {
 		e.observe(size, took, q.clock(now))
-	}
-}
-
-// ObserveLane records how long a batch took on a lane of an accelerator. The argument `running` is the mean number of
-// batches that were on the accelerator during that time, including this one.
-func (q *Queue[K, V]) ObserveLane(session K, size int, took time.Duration, running float64, now time.Time) {
-	if e := q.estimates[session]; e != nil {
-		q.Observe(session, size, e.pointFor(size).deviceTime(took, running), now)
 	}
 }
 

@@ -22,12 +22,13 @@ const scriptDivider = "----\n"
 // TestScripts plays each file of testdata, and compares the queue's decisions with those below the file's divider.
 // A script has comments and these lines:
 //
-//	device executors=2 max_delay=5ms lanes=3
+//	device executors=2 max_delay=5ms lanes=3 speedup=3
 //	model NAME 1=20ms 4=70ms
 //	at 10ms NAME model=NAME count=3 every=5ms budget=100ms line=a priority=bulk
 //
-// A device with lanes has one executor, whose runs also have a part that overlaps: with three lanes, that part takes
-// twice the time on the curve. A model lists the run time of each batch size. The last line sends the samples NAME1 to
+// A device with lanes has one executor, whose runs may also have a part that overlaps: with a speedup of 3, that part
+// takes twice the time on the curve.
+// A model lists the run time of each batch size. The last line sends the samples NAME1 to
 // NAME3.
 func TestScripts(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.txt")
@@ -62,6 +63,7 @@ type script struct {
 	queue    *Queue[string, string]
 	curves   map[string]Curve
 	lanes    int
+	speedup  int
 	arrivals []*scriptSample
 	start    time.Time
 	now      time.Time
@@ -74,6 +76,7 @@ type scriptRun struct {
 	executor   int
 	batch      []*scriptSample
 	size       int
+	onLane     *LaneBatch
 	start, end time.Time
 }
 
@@ -95,6 +98,7 @@ func parseScript(t *testing.T, text string) *script {
 		case "device":
 			config := Config{Executors: s.number(args["executors"]), Depth: 64, MaxDelay: s.duration(args["max_delay"])}
 			s.lanes = s.number(args["lanes"])
+			s.speedup = s.number(args["speedup"])
 			s.queue, err = New[string, string](config, s.start)
 		case "model":
 			err = s.addModel(words[1], words[2:])
@@ -131,8 +135,7 @@ func (s *script) addModel(name string, points []string) error {
 	for _, point := range points {
 		size, took, _ := strings.Cut(point, "=")
 		p := Point{Size: s.number(size), Expected: s.duration(took), P99: s.duration(took)}
-		p.Lanes = s.lanes
-		p.Speedup = float64(s.lanes)
+		p.Speedup = float64(s.speedup)
 		s.curves[name] = append(s.curves[name], p)
 	}
 	return s.queue.SetCurve(name, s.curves[name], s.start)
@@ -191,7 +194,11 @@ func (s *script) finishRuns() {
 		if r.end.After(s.now) {
 			return false
 		}
-		s.queue.ObserveLane(r.batch[0].Session, r.size, r.end.Sub(r.start), 1, s.now)
+		if r.onLane != nil {
+			s.queue.FinishLane(r.onLane, true, s.now)
+		} else {
+			s.queue.Observe(r.batch[0].Session, r.size, r.end.Sub(r.start), s.now)
+		}
 		for _, sample := range r.batch {
 			if !sample.Deadline.IsZero() && s.now.After(sample.Deadline) {
 				s.logf("%s is late", sample.Value)
@@ -211,7 +218,13 @@ func (s *script) startRuns() {
 
 // decide asks the queue for an executor's next batch, and starts that batch.
 func (s *script) decide(executor int) {
-	d := s.queue.Next(executor%s.queue.config.Executors, s.now)
+	var d Decision[string, string]
+	var onLane *LaneBatch
+	if s.lanes > 1 {
+		d, onLane = s.queue.NextOnLane(s.now)
+	} else {
+		d = s.queue.Next(executor, s.now)
+	}
 	if len(d.Dropped) > 0 {
 		s.logf("dropped: %s", scriptNames(d.Dropped))
 	}
@@ -227,6 +240,7 @@ func (s *script) decide(executor int) {
 	unit := "executor"
 	if s.lanes > 1 {
 		unit = "lane"
+		r.onLane = onLane
 		r.end = s.now.Add(p.alone(p.Expected))
 		for _, other := range s.running {
 			if behind := other.end.Add(p.Expected); behind.After(r.end) {

@@ -131,7 +131,7 @@ func (l *lane[K, V]) meetsDeadline(w window, size int, t, begin time.Duration, c
 		takes += p.P99 - p.Expected
 	case marginMean:
 	}
-	ends := begin + p.underLoad(takes)
+	ends := begin + p.alone(takes)
 	if c == marginSlack {
 		due = t + time.Duration(slackFraction*float64(due-t))
 	}
