@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -155,6 +157,9 @@ func TestChecksEndWhenADefectHasBeenReproduced(t *testing.T) {
 		if got := cpuRunsFor(1000); got == 0 || got > 50 {
 			t.Errorf("the CPU made %d runs beside 1000 passes, want a small sample", got)
 		}
+		if got := r.metric("assay_device_samples_total", backend.CPU); got != 0 {
+			t.Errorf("the metric says that the CPU has run %v frames, although it has only checked them", got)
+		}
 		r.wantVerdict(badPart, "FAIL on cuda:0")
 		if got := cpuRunsFor(1000); got != 0 || r.reported.Load() != nil {
 			t.Errorf("the CPU made %d runs after the proof, and %+v was reported", got, r.reported.Load())
@@ -205,6 +210,40 @@ func TestCPUChecksTheFramesOfEveryCamera(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		r.wantDisagreement(true)
+	})
+}
+
+func TestCPUCatchesADeviceThatGoesWrongOnGoodParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gpu := &simulatedDevice{id: "cuda:0", each: ms}
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+		gpu.set(func() { gpu.wrong = true })
+		r.verdict(goodPart)
+		r.wantDisagreement(true)
+	})
+}
+
+// Each camera's first frame is checked without a pause, and a run on this card takes at least 55 ms.
+func TestChecksMakeNoFrameLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{newSimulatedGPU("cuda:0")}, manifest: echoManifest})
+		var cameras sync.WaitGroup
+		var late atomic.Int32
+		for i := range 500 {
+			job := r.job(goodPart, 8, 400*ms)
+			job.Frame.Key.Camera = fmt.Sprint("camera-", i%16)
+			cameras.Go(func() {
+				if _, err := r.Inspect(t.Context(), job); err != nil || time.Now().After(job.Deadline) {
+					late.Add(1)
+				}
+			})
+			time.Sleep(20 * ms)
+		}
+		cameras.Wait()
+		r.auditor.running.Wait()
+		if checks := r.auditor.passed.count; late.Load() > 0 || checks < 16 {
+			t.Errorf("%d frames were late beside %d checks, want none, and a check for each camera", late.Load(), checks)
+		}
 	})
 }
 

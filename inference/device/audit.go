@@ -54,7 +54,7 @@ func (a *Audit) Dispatch() *Dispatcher {
 	cpu := a.model.cpu.dependable()
 	r := &auditReplica{cpuReplica: cpu, audit: a}
 	r.bytes = replicaState{device: cpu.device, graph: cpu.graph, specs: a.model.byteSpecs}
-	return &Dispatcher{model: a.model, replica: r, standby: cpu}
+	return &Dispatcher{model: a.model, replica: r, standby: cpu, isAudit: true}
 }
 
 // auditReplica stages samples as if for an accelerator, but runs them on the CPU.
@@ -152,25 +152,25 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 	return len(defects) > 0
 }
 
-// audit checks a replica on some samples. Defects go through all of its lanes, and other samples through one.
+// audit checks a replica on some samples. Defects go through every slot of every lane, which happens only a few times.
+// Other samples are checked for as long as no defect turns up, so they take their turn in the device's queue.
 func (p *Pool) audit(ctx context.Context, r *laneReplica, defects, others []golden.Sample) error {
 	cases, err := p.casesOnCPU(ctx, r.model, r.graph, defects, others)
 	if err != nil {
 		return err
 	}
-	lanes := r.all
-	if r.audits++; len(defects) == 0 {
-		lanes = lanes[r.audits%len(lanes):][:1]
+	if len(defects) == 0 {
+		return r.verifyQueued(ctx, cases)
 	}
 	_, err = detach(ctx, r.accelerator, func(context.Context) (none struct{}, _ error) {
-		for _, l := range lanes {
+		for _, l := range r.all {
 			if err := r.verify(l, verification{onCPU: cases}); err != nil {
 				return none, err
 			}
 		}
 		return none, nil
 	}, func(struct{}) {})
-	if err == nil && len(defects) > 0 && !r.proven.Swap(true) {
+	if err == nil && !r.proven.Swap(true) {
 		r.model.logOn(r.device).Info("the device has reproduced a defect that the CPU finds")
 		p.noteInService(r.model, r)
 	}

@@ -140,7 +140,7 @@ func (r *cpuReplica) do(ctx context.Context, t *Dispatcher, opts batch.Options, 
 	if opts.Trial {
 		return r.pool.editor.run(ctx, t, r, opts, task)
 	}
-	return run(ctx, r, opts, task)
+	return t.run(ctx, r, opts, task)
 }
 
 func (r *cpuReplica) doAll(ctx context.Context, t *Dispatcher, tasks []batch.Queued) {

@@ -19,6 +19,7 @@ type Dispatcher struct {
 	model       *Model
 	replica     replica
 	standby     *cpuReplica // standby takes over after a failure.
+	isAudit     bool
 	failedOver  atomic.Bool
 	accelerated atomic.Bool // accelerated is true if an accelerator has answered for a sample.
 }

@@ -26,7 +26,6 @@ type laneReplica struct {
 	all         []*lane
 	// proven is true once every slot of every lane has reproduced a defect.
 	proven atomic.Bool
-	audits int // audits counts the checks of passed frames, which take the lanes in turn. Pool.loading guards it.
 
 	// The method `start` sets the remaining fields.
 	lanes        *batch.Lanes

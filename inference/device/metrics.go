@@ -26,7 +26,10 @@ func newMetrics(reg prometheus.Registerer) metrics {
 			[]string{"model", "version", "device"},
 		),
 		samples: f.NewCounterVec(
-			prometheus.CounterOpts{Name: "assay_device_samples_total", Help: "Frames and tiles that a device has run."},
+			prometheus.CounterOpts{
+				Name: "assay_device_samples_total",
+				Help: "Frames and tiles that a device has run, without those that the CPU repeats to check a GPU.",
+			},
 			[]string{"device"},
 		),
 		faults: f.NewCounterVec(

@@ -51,11 +51,11 @@ func (r *replicaState) markClosed() {
 	r.cancel(fmt.Errorf("session on %s: %w", r.device.ID, inspection.ErrClosed))
 }
 
-// run calls Batcher.Do on the replica's device, and counts the sample.
-func run(ctx context.Context, r replica, opts batch.Options, task batch.Task) error {
+// run calls Batcher.Do on the replica's device, and counts the sample, unless it only repeats a frame for an Audit.
+func (t *Dispatcher) run(ctx context.Context, r replica, opts batch.Options, task batch.Task) error {
 	d := r.state().device
 	err := d.batcher.Do(ctx, r.queued(), opts, task)
-	if err == nil {
+	if err == nil && !t.isAudit {
 		d.samples.Inc()
 	}
 	return err

@@ -64,7 +64,7 @@ func (t *Dispatcher) runStaged(
 ) (wasRead bool, err error) {
 	opts.Bytes = 0 // Nothing is left to decode.
 	s := &stagedSample{task: task, slots: slots, from: t.Specs(), to: r.state().specs}
-	err = run(ctx, r, opts, s)
+	err = t.run(ctx, r, opts, s)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.task = nil

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/batch"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inference/imaging"
@@ -14,6 +16,9 @@ import (
 )
 
 const cpuOutputs = "the CPU's outputs"
+
+// queuedCaseBudget is the deadline of a case in a device's queue. Bulk work without one would hardly run on a busy device.
+const queuedCaseBudget = time.Minute
 
 // verification is what a lane must reproduce before it gets a frame.
 type verification struct {
@@ -133,3 +138,49 @@ func (r *laneReplica) verify(l *lane, v verification) error {
 	}
 	return nil
 }
+
+// verifyQueued runs cases from the CPU as bulk work, so that the scheduler allows for them and puts the lines first.
+// Wrong outputs give a *golden.MismatchError.
+func (r *laneReplica) verifyQueued(ctx context.Context, cases []golden.Case) error {
+	ctx, cancel := cancelledWith(ctx, r.live)
+	defer cancel()
+	opts := batch.Options{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(queuedCaseBudget)}
+	tasks := make([]caseTask, len(cases))
+	queued := make([]batch.Queued, len(cases))
+	for i, c := range cases {
+		tasks[i].Case = c
+		queued[i] = batch.Queued{Task: &tasks[i], Options: opts}
+	}
+	r.device.batcher.DoAll(ctx, r.lanes, queued)
+	var found mismatches
+	for i, q := range queued {
+		if q.Err != nil {
+			return fmt.Errorf("check the model on %s: %w", r.device.ID, q.Err)
+		}
+		found = append(found, tasks[i].found...)
+	}
+	return found.err(r.model, &r.replicaState, cpuOutputs)
+}
+
+// caseTask is the batch.Task that runs one case.
+type caseTask struct {
+	golden.Case
+	found []string
+}
+
+// Fill implements batch.Task.
+func (t *caseTask) Fill(_ int, slots [][]byte) error {
+	for i, slot := range slots {
+		copy(slot, t.Inputs[i])
+	}
+	return nil
+}
+
+// Read implements batch.Task.
+func (t *caseTask) Read(outs []decode.Output, at int, _, _ time.Time) error {
+	t.found = t.Check(outs, at)
+	return nil
+}
+
+// Release implements batch.Task.
+func (*caseTask) Release() {}
