@@ -226,7 +226,8 @@ func TestCPUCatchesADeviceThatGoesWrongOnGoodParts(t *testing.T) {
 // Each camera's first frame is checked without a pause, and a run on this card takes at least 55 ms.
 func TestChecksMakeNoFrameLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{newSimulatedGPU("cuda:0")}, manifest: echoManifest})
+		gpu := newSimulatedGPU("cuda:0")
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
 		var cameras sync.WaitGroup
 		var late atomic.Int32
 		for i := range 500 {
@@ -242,7 +243,7 @@ func TestChecksMakeNoFrameLate(t *testing.T) {
 		cameras.Wait()
 		r.auditor.running.Wait()
 		if checks := r.auditor.passed.count; late.Load() > 0 || checks < 16 {
-			t.Errorf("%d frames were late beside %d checks, want none, and a check for each camera", late.Load(), checks)
+			t.Errorf("%d frames were late beside %d checks, want none, and a check per camera", late.Load(), checks)
 		}
 	})
 }

@@ -17,7 +17,8 @@ import (
 
 const cpuOutputs = "the CPU's outputs"
 
-// queuedCaseBudget is the deadline of a case in a device's queue. Bulk work without one would hardly run on a busy device.
+// queuedCaseBudget is the deadline of a case in a device's queue. Bulk work without one would hardly run on a busy
+// device.
 const queuedCaseBudget = time.Minute
 
 // verification is what a lane must reproduce before it gets a frame.
