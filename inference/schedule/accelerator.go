@@ -34,6 +34,8 @@ func (q *Queue[K, V]) NextOnLane(now time.Time) (Decision[K, V], *LaneBatch) {
 		q.busyUntil[0] = busyUntil
 		return d, nil
 	}
+	// The batch gets the smallest lane that holds it, also if the estimates say that this size does not pay.
+	d.Size = q.batches[0].estimate.pointFor(len(d.Batch)).Size
 	b := &LaneBatch{runningBatch: q.batches[0], size: d.Size}
 	q.batches[0].holds = nil
 	q.onLanes = append(q.onLanes, b)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // The card runs 55 frames a second in full batches, and the flood sends twice as many. Nothing overlaps on this card,
@@ -35,5 +36,25 @@ func TestSteadyLineBesideAFloodOnLanes(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// One slow run has made a batch of 2 look useless, so the queue plans two samples as a batch of 4.
+func TestLaneBatchCorrectsTheSizeThatHasRun(t *testing.T) {
+	s := parseScript(t, `device lanes=2
+		model net 1=60ms 2=130ms 4=100ms
+		at 0ms f model=net count=2 budget=110ms`)
+	for _, sample := range s.arrivals {
+		if err := s.queue.Add(sample, s.now); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d, batch := s.queue.NextOnLane(s.now)
+	if len(d.Batch) != 2 {
+		t.Fatalf("got a batch of %d samples, want 2", len(d.Batch))
+	}
+	s.queue.FinishLane(batch, true, s.now.Add(70*time.Millisecond))
+	if curve, _ := s.queue.Curve("net"); curve[1].Expected.Round(time.Millisecond) != 70*time.Millisecond {
+		t.Errorf("got the curve %v, want 70 ms for a batch of 2", curve)
 	}
 }

@@ -45,7 +45,7 @@ func (q *Queue[K, V]) decide(executor int, delay time.Duration, now time.Time) D
 		priority: priority,
 		start:    t,
 		expected: w.duration,
-		share:    float64(w.duration) / float64(delay+l.estimate.pointFor(w.size).alone(w.duration)),
+		share:    float64(w.duration) / float64(delay+l.estimate.pointFor(w.count).alone(w.duration)),
 		estimate: l.estimate,
 		count:    w.count,
 		guest:    first.Origin == inspection.OriginGuest,
