@@ -58,3 +58,19 @@ func TestLaneBatchCorrectsTheSizeThatHasRun(t *testing.T) {
 		t.Errorf("got the curve %v, want 70 ms for a batch of 2", curve)
 	}
 }
+
+// The first batch ends after 4 ms, and the third sample may wait for others until 1 µs later.
+func TestPartialBatchBesideABusyLaneWaitsOnce(t *testing.T) {
+	s := parseScript(t, `device lanes=2 max_delay=4001us
+		model net 1=3ms 2=4ms
+		at 0ms f model=net count=3`)
+	for _, sample := range s.arrivals {
+		if err := s.queue.Add(sample, s.now); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.queue.NextOnLane(s.now)
+	if d, _ := s.queue.NextOnLane(s.now); d.Wait != s.queue.config.MaxDelay {
+		t.Errorf("got a wait of %v, want %v", d.Wait, s.queue.config.MaxDelay)
+	}
+}

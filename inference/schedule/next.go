@@ -29,7 +29,9 @@ func (q *Queue[K, V]) decide(executor int, delay time.Duration, now time.Time) D
 	}
 	l, w, wait := q.selectBatch(t + delay)
 	if l == nil {
-		d.Wait = wait
+		if wait > 0 {
+			d.Wait = delay + wait
+		}
 		return d
 	}
 	first := l.samples[w.from]
