@@ -22,6 +22,7 @@ type LaneBatch struct {
 // NextOnLane is Next for an accelerator with an idle lane. If the decision has a batch, that batch is in progress until
 // it is passed to FinishLane.
 func (q *Queue[K, V]) NextOnLane(now time.Time) (Decision[K, V], *LaneBatch) {
+	q.hasLanes = true
 	t := q.clock(now)
 	busyUntil := q.busyUntil[0]
 	delay := max(busyUntil, t) - t
@@ -61,4 +62,14 @@ func (q *Queue[K, V]) FinishLane(b *LaneBatch, succeeded bool, now time.Time) {
 	for _, other := range q.onLanes {
 		q.busyUntil[0] = max(q.busyUntil[0], other.start) + other.estimate.pointFor(other.size).Expected
 	}
+}
+
+// withoutYielding cuts the samples that yield off a bulk batch that starts with a deadline. Such a batch is not paced,
+// so one check of the device would otherwise take a full batch of a replay along.
+func (l *lane[K, V]) withoutYielding(w window) window {
+	count := l.withDeadline() - w.from
+	if count <= 0 || count >= w.count {
+		return w
+	}
+	return l.window(w.from, count, slices.IndexFunc(l.estimate.current, func(p Point) bool { return p.Size >= count }))
 }

@@ -74,3 +74,15 @@ func TestPartialBatchBesideABusyLaneWaitsOnce(t *testing.T) {
 		t.Errorf("got a wait of %v, want %v", d.Wait, s.queue.config.MaxDelay)
 	}
 }
+
+// The line can wait for the two samples of a check, but not for a full batch.
+func TestCheckTakesNoReplayAlong(t *testing.T) {
+	log := parseScript(t, `device lanes=2
+		model net 1=55ms 2=60ms 32=210ms
+		at 0ms steady model=net count=5 every=200ms budget=150ms line=a
+		at 100ms replay model=net count=40 priority=bulk
+		at 190ms check model=net count=2 budget=1m priority=bulk`).play()
+	if !strings.Contains(log, "check1 check2\n") || regexp.MustCompile(`dropped|late|refused`).MatchString(log) {
+		t.Errorf("want the check in a batch of its own, and every frame in time:\n%s", log)
+	}
+}

@@ -103,6 +103,9 @@ func (q *Queue[K, V]) selectBatch(t time.Duration) (_ *lane[K, V], _ window, ret
 		}
 		l := earliestLane(q.lanes[priority])
 		w := q.chooseBatch(l, t)
+		if q.hasLanes && priority == bulk {
+			w = l.withoutYielding(w)
+		}
 		wait := q.batchDelay(l, w, t)
 		first := l.samples[w.from]
 		if Yields(first.Priority, first.Deadline) && wait == 0 {

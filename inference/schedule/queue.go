@@ -93,6 +93,7 @@ type Queue[K comparable, V any] struct {
 	busyUntil []time.Duration
 	batches   []runningBatch // each executor's current batch
 	onLanes   []*LaneBatch   // an accelerator's batches in progress, the oldest first
+	hasLanes  bool           // hasLanes is true if the queue feeds an accelerator.
 	estimates map[K]*runEstimate
 	fills     fillRates
 	classes   strideScheduler
