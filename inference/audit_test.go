@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/backend"
+	"github.com/assay-vision/assay/inference/golden"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -219,6 +220,19 @@ func TestCPUCatchesADeviceThatGoesWrongOnGoodParts(t *testing.T) {
 		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
 		gpu.set(func() { gpu.wrong = true })
 		r.verdict(goodPart)
+		r.wantDisagreement(true)
+	})
+}
+
+func TestDisagreementCountsBesideACaseThatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gpu := &simulatedDevice{id: "cuda:0", each: ms}
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+		gpu.set(func() {
+			gpu.wrong = true
+			gpu.failsOn = golden.Noise(r.loaded[r.model.Digest].Specs).Inputs[0][0]
+		})
+		r.verdict(2 * goodPart)
 		r.wantDisagreement(true)
 	})
 }

@@ -141,7 +141,7 @@ func (r *laneReplica) verify(l *lane, v verification) error {
 }
 
 // verifyQueued runs cases from the CPU as bulk work, so that the scheduler allows for them and puts the lines first.
-// Wrong outputs give a *golden.MismatchError.
+// Wrong outputs give a *golden.MismatchError, even if another case was refused or has failed.
 func (r *laneReplica) verifyQueued(ctx context.Context, cases []golden.Case) error {
 	ctx, cancel := cancelledWith(ctx, r.live)
 	defer cancel()
@@ -154,13 +154,15 @@ func (r *laneReplica) verifyQueued(ctx context.Context, cases []golden.Case) err
 	}
 	r.device.batcher.DoAll(ctx, r.lanes, queued)
 	var found mismatches
+	var failure error
 	for i, q := range queued {
 		if q.Err != nil {
-			return fmt.Errorf("check the model on %s: %w", r.device.ID, q.Err)
+			failure = fmt.Errorf("check the model on %s: %w", r.device.ID, q.Err)
+			continue
 		}
 		found = append(found, tasks[i].found...)
 	}
-	return found.err(r.model, &r.replicaState, cpuOutputs)
+	return cmp.Or(found.err(r.model, &r.replicaState, cpuOutputs), failure)
 }
 
 // caseTask is the batch.Task that runs one case.
