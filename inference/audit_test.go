@@ -161,6 +161,9 @@ func TestChecksEndWhenADefectHasBeenReproduced(t *testing.T) {
 		if got := r.metric("assay_device_samples_total", backend.CPU); got != 0 {
 			t.Errorf("the metric says that the CPU has run %v frames, although it has only checked them", got)
 		}
+		if r.metric("assay_batch_size", "", "cuda:0") != -1 {
+			t.Error("the metrics have the device's checks under a model without a name")
+		}
 		r.wantVerdict(badPart, "FAIL on cuda:0")
 		if got := cpuRunsFor(1000); got != 0 || r.reported.Load() != nil {
 			t.Errorf("the CPU made %d runs after the proof, and %+v was reported", got, r.reported.Load())

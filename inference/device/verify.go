@@ -145,7 +145,11 @@ func (r *laneReplica) verify(l *lane, v verification) error {
 func (r *laneReplica) verifyQueued(ctx context.Context, cases []golden.Case) error {
 	ctx, cancel := cancelledWith(ctx, r.live)
 	defer cancel()
-	opts := batch.Options{Priority: inspection.PriorityBulk, Deadline: time.Now().Add(queuedCaseBudget)}
+	opts := batch.Options{
+		Priority:  inspection.PriorityBulk,
+		Deadline:  time.Now().Add(queuedCaseBudget),
+		ModelName: r.model.Source.Ref.Name,
+	}
 	tasks := make([]caseTask, len(cases))
 	queued := make([]batch.Queued, len(cases))
 	for i, c := range cases {
