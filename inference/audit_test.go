@@ -265,6 +265,41 @@ func TestChecksMakeNoFrameLate(t *testing.T) {
 	})
 }
 
+// Bulk work with earlier deadlines keeps a check in the queue. If the check holds Pool.loading meanwhile, this test
+// hangs, because virtual time stands still while a goroutine waits for a mutex.
+func TestModelOpensWhileACheckWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gpu := &simulatedDevice{id: "cuda:0", each: 20 * ms}
+		r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, manifest: echoManifest})
+		var flood sync.WaitGroup
+		flood.Go(func() {
+			for range 1000 {
+				job := r.job(goodPart, 8, time.Second)
+				job.Priority = inspection.PriorityBulk
+				flood.Go(func() { _, _ = r.Inspect(t.Context(), job) })
+				time.Sleep(10 * ms)
+			}
+		})
+		checks := func() int {
+			r.auditor.mu.Lock()
+			defer r.auditor.mu.Unlock()
+			return r.auditor.passed.count
+		}
+		time.Sleep(2 * time.Second)
+		before := checks()
+		next, err := r.devices.NewModel(r.loaded[r.model.Digest].Source, nil)
+		mustSucceed(t, err)
+		mustSucceed(t, next.Open(t.Context()))
+		next.Close()
+		during := checks()
+		flood.Wait()
+		r.auditor.running.Wait()
+		if during != before || checks() == before {
+			t.Errorf("got %d, %d and %d checks, want one that ends after the opening", before, during, checks())
+		}
+	})
+}
+
 func TestKnownDefectTestsTheDeviceAfterAFailedRun(t *testing.T) {
 	for _, failing := range []string{backend.CPU, "cuda:0"} {
 		t.Run(failing, func(t *testing.T) {

@@ -142,6 +142,9 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 		}
 		if err := p.audit(ctx, r, against, others); errors.Is(err, inspection.ErrGolden) {
 			r.close()
+			if successor := m.placement.Load().liveReplicaOn(r.accelerator); successor != nil {
+				successor.close() // The device has failed and returned while p.loading was released.
+			}
 			p.refuse(m, r.accelerator, err)
 			lostOne = true
 		}
@@ -154,12 +157,16 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 
 // audit checks a replica on some samples. Defects go through every slot of every lane, which happens only a few times.
 // Other samples are checked for as long as no defect turns up, so they take their turn in the device's queue.
+// The caller must hold p.loading, which is released during that wait.
 func (p *Pool) audit(ctx context.Context, r *laneReplica, defects, others []golden.Sample) error {
 	cases, err := p.casesOnCPU(ctx, r.model, r.graph, defects, others)
 	if err != nil {
 		return err
 	}
 	if len(defects) == 0 {
+		// Other work may be ahead for all of queuedCaseBudget, and a changeover or a recovery must not wait for that.
+		p.loading.Unlock()
+		defer p.loading.Lock()
 		return r.verifyQueued(ctx, cases)
 	}
 	_, err = detach(ctx, r.accelerator, func(context.Context) (none struct{}, _ error) {
