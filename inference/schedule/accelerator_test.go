@@ -79,7 +79,7 @@ func TestPartialBatchBesideABusyLaneWaitsOnce(t *testing.T) {
 func TestCheckTakesNoReplayAlong(t *testing.T) {
 	log := parseScript(t, `device lanes=2
 		model net 1=55ms 2=60ms 32=210ms
-		at 0ms steady model=net count=5 every=200ms budget=150ms line=a
+		at 0ms steady model=net count=5 every=200ms budget=120ms line=a
 		at 100ms replay model=net count=40 priority=bulk
 		at 190ms check model=net count=2 budget=1m priority=bulk`).play()
 	if !strings.Contains(log, "check1 check2\n") || regexp.MustCompile(`dropped|late|refused`).MatchString(log) {
