@@ -86,3 +86,14 @@ func TestCheckTakesNoReplayAlong(t *testing.T) {
 		t.Errorf("want the check in a batch of its own, and every frame in time:\n%s", log)
 	}
 }
+
+// Three batches are in progress for most of the time, and the card computes for 400 ms in all.
+func TestLineIsChargedOnlyItsOwnTimeOnLanes(t *testing.T) {
+	s := parseScript(t, `device lanes=3 speedup=3
+		model net 1=4ms
+		at 0ms f model=net count=100 every=4ms budget=1s line=a`)
+	s.play()
+	if got := s.queue.Uses(s.now)[0].Total; (got - 400*time.Millisecond).Abs() > 20*time.Millisecond {
+		t.Errorf("the line has used the card for %v, want 400 ms", got)
+	}
+}
