@@ -33,6 +33,13 @@ func (r *deviceRig) verdict(value byte) string {
 	return j.Verdict.String() + " on " + j.Device
 }
 
+// passedChecks returns how many checks of passed frames have ended.
+func (r *deviceRig) passedChecks() int {
+	r.auditor.mu.Lock()
+	defer r.auditor.mu.Unlock()
+	return r.auditor.passed.count
+}
+
 func (r *deviceRig) wantVerdict(value byte, want string) {
 	r.t.Helper()
 	if got := r.verdict(value); got != want {
@@ -257,9 +264,9 @@ func TestChecksMakeNoFrameLate(t *testing.T) {
 			})
 			time.Sleep(20 * ms)
 		}
+		checks := r.passedChecks() // A check that waits for the line to stop does not count.
 		cameras.Wait()
-		r.auditor.running.Wait()
-		if checks := r.auditor.passed.count; late.Load() > 0 || checks < 16 {
+		if late.Load() > 0 || checks < 16 {
 			t.Errorf("%d frames were late beside %d checks, want none, and a check per camera", late.Load(), checks)
 		}
 	})
@@ -280,22 +287,17 @@ func TestModelOpensWhileACheckWaits(t *testing.T) {
 				time.Sleep(10 * ms)
 			}
 		})
-		checks := func() int {
-			r.auditor.mu.Lock()
-			defer r.auditor.mu.Unlock()
-			return r.auditor.passed.count
-		}
 		time.Sleep(2 * time.Second)
-		before := checks()
+		before := r.passedChecks()
 		next, err := r.devices.NewModel(r.loaded[r.model.Digest].Source, nil)
 		mustSucceed(t, err)
 		mustSucceed(t, next.Open(t.Context()))
 		next.Close()
-		during := checks()
+		during := r.passedChecks()
 		flood.Wait()
 		r.auditor.running.Wait()
-		if during != before || checks() == before {
-			t.Errorf("got %d, %d and %d checks, want one that ends after the opening", before, during, checks())
+		if after := r.passedChecks(); during != before || after == before {
+			t.Errorf("got %d, %d and %d checks, want one that ends after the opening", before, during, after)
 		}
 	})
 }
