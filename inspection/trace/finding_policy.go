@@ -16,8 +16,8 @@ const RetestSpacing = 10 * time.Second
 // policy.
 //
 // An unresolved finding blocks its part at every station, whether a model or a person made it. Once a repair is
-// recorded, the part may again pass the stations that it had passed before the finding, so that it can return to the
-// station that verifies the repair.
+// recorded, the part may again pass the stations that it had passed before it first came to the finding's station, so
+// that it can return to the station that verifies the repair.
 //
 // The kinds of finding differ in what clears them:
 //   - If Assay reported a defect (FindingCalled), the part must pass after a repair, or pass a permitted retest.
@@ -34,8 +34,9 @@ type FindingPolicy struct {
 	// Independent lists the stations that answer only for themselves, each as LINE/STATION. Another station's defects
 	// and suspect ranges do not block a part there. A hold still does.
 	Independent []string
-	// RunsAt returns the part's runs at the station of `run`, including the superseded ones. If RunsAt is nil, a
-	// repaired part may return through no station.
+	// RunsAt returns the part's runs at the station of `run`, including the superseded ones. The argument `run` may be
+	// that of another serial, whose image showed the part. If RunsAt is nil, a repaired part may return through no
+	// station.
 	RunsAt func(run *Run) []*Run
 	// Succeeds reports whether `run` is a valid successor to `old`, which found the defect f. It lets a repaired part
 	// pass even though the view or recipe that found f no longer exists. If Succeeds is nil, the answer is always no.
@@ -64,14 +65,27 @@ func (policy FindingPolicy) reaches(run, old *Run, kind inspection.Finding, repa
 	return !policy.IsIndependent(run) && !(repaired && policy.passedBefore(run, old))
 }
 
-// passedBefore reports whether the part had passed the station of `run` before it was inspected in `old`.
+// passedBefore reports whether the part had passed the station of `run` before it first came to the station of `old`.
 //
-// The time of the images counts, and not the time of the finding. An operator may reject an image after the part has
-// passed the last station, and the repair must then be verified before the part passes that station again.
+// The first visit counts, and not the visit that made the finding. A part that fails on a second trip has already
+// passed the later stations, and the repair must be verified before the part passes them again. The same holds if an
+// operator rejects an image after the part has passed the last station.
 func (policy FindingPolicy) passedBefore(run, old *Run) bool {
-	return policy.RunsAt != nil && slices.ContainsFunc(policy.RunsAt(run), func(earlier *Run) bool {
-		return earlier.Order.Start < old.Order.Start && earlier.OwnVerdict() == inspection.Pass &&
-			policy.SamePart(earlier, run)
+	if policy.RunsAt == nil {
+		return false
+	}
+	isOtherPart := func(r *Run) bool { return !policy.SamePart(r, run) }
+	visits := slices.DeleteFunc(policy.RunsAt(old), isOtherPart)
+	// Retention has deleted the first visit, so the order of the stations is unknown.
+	if len(visits) > 0 && !slices.ContainsFunc(visits, func(r *Run) bool { return r.Ordinal == 1 }) {
+		return false
+	}
+	first := old.Order.Start
+	for _, visit := range visits {
+		first = min(first, visit.Order.Start)
+	}
+	return slices.ContainsFunc(policy.RunsAt(run), func(earlier *Run) bool {
+		return earlier.Order.Start < first && earlier.OwnVerdict() == inspection.Pass && !isOtherPart(earlier)
 	})
 }
 

@@ -198,7 +198,7 @@ func (h *runHistory) connect(
 	}
 	policy.RunsAt = func(run *trace.Run) (runs []*trace.Run) {
 		if *err == nil {
-			runs, *err = h.runsAt(ctx, q, stationSerialOf(run))
+			runs, *err = h.runsAt(ctx, q, stationSerial{run.Line, run.Station, h.serial})
 		}
 		return runs
 	}

@@ -208,6 +208,26 @@ var findingScenarios = map[string]func(f *factory){
 		f.vetoed(f.inspect("AOI", "A", good), "")
 		f.passesAt("A", "PASTE AOI FINAL")
 	},
+	"a failed second trip opens no later station": func(f *factory) {
+		for _, station := range []string{"PASTE", "AOI", "FINAL", "PASTE"} {
+			f.inspect(station, "A", good)
+		}
+		f.inspect("AOI", "A", bad)
+		f.repair("A", "")
+		f.passesAt("A", "PASTE")
+		f.vetoed(f.inspect("FINAL", "A", good), inspection.ReasonFinding)
+		f.inspect("AOI", "A", good)
+		f.passesAt("A", "PASTE AOI FINAL")
+	},
+	"the first visit of the part counts, and not that of the part under whose serial it failed": func(f *factory) {
+		f.inspect("AOI", "OTHER", good)
+		for _, station := range []string{"PASTE", "AOI", "FINAL"} {
+			f.inspect(station, "A", good)
+		}
+		f.inspect("AOI", "OTHER", bad, showing("A"))
+		f.repair("A", "")
+		f.passesAt("A", "PASTE")
+	},
 	"a station that could not judge the part is no way back": func(f *factory) {
 		f.inspect("PASTE", "A", notJudged)
 		f.inspect("AOI", "A", bad)
@@ -511,12 +531,15 @@ type findingOracle struct {
 	// lastGood records, for each station, whether the part's latest run there was good.
 	lastGood map[string]bool
 	// passed contains the stations at which any run of the part was good.
-	passed   map[string]bool
+	passed map[string]bool
+	// wayTo contains, for each station that has inspected the part, the stations that it had passed before its first run
+	// there.
+	wayTo    map[string]map[string]bool
 	findings []*oracleFinding
 }
 
 func newFindingOracle() *findingOracle {
-	return &findingOracle{lastGood: map[string]bool{}, passed: map[string]bool{}}
+	return &findingOracle{lastGood: map[string]bool{}, passed: map[string]bool{}, wayTo: map[string]map[string]bool{}}
 }
 
 type oracleFinding struct {
@@ -530,8 +553,20 @@ func (f *oracleFinding) stops(station string) bool {
 	return !f.cleared && !returns
 }
 
+func (o *findingOracle) noteRun(station string, isGood bool) {
+	if o.wayTo[station] == nil {
+		o.wayTo[station] = maps.Clone(o.passed)
+	}
+	o.lastGood[station] = isGood
+	o.passed[station] = o.passed[station] || isGood
+}
+
 func (o *findingOracle) addFinding(station string) {
-	o.findings = append(o.findings, &oracleFinding{station: station, passedBefore: maps.Clone(o.passed)})
+	way := o.wayTo[station]
+	if way == nil { // The part was seen under another serial.
+		way = maps.Clone(o.passed)
+	}
+	o.findings = append(o.findings, &oracleFinding{station: station, passedBefore: way})
 }
 
 func (o *findingOracle) repair() {
@@ -568,8 +603,7 @@ func playFindings(t *rapid.T, f *factory, serials []string) {
 			}
 		case "good":
 			f.inspect(station, serials[i], good)
-			o.lastGood[station] = true
-			o.passed[station] = true
+			o.noteRun(station, true)
 			for _, known := range o.findings {
 				known.cleared = known.cleared ||
 					known.repaired && factoryRecipes[known.station] == factoryRecipes[station]
@@ -583,7 +617,7 @@ func playFindings(t *rapid.T, f *factory, serials []string) {
 			if key := f.inspect(station, serials[i], bad, options...); step == "rejected" {
 				f.must(f.decide(key, inspection.RealDefect, 1))
 			}
-			o.lastGood[station] = false
+			o.noteRun(station, false)
 			o.addFinding(station)
 		}
 		for i, o := range oracles {

@@ -135,10 +135,17 @@ func (f *finding) isUnresolved(r *run, board int) bool {
 	return f.kind != called || f.run.showsDefect(board)
 }
 
-// letsReturnThrough reports whether the part is repaired, and may have passed station s before the finding's run.
+// letsReturnThrough reports whether the part is repaired, and may have passed station s before it first came to the
+// finding's station.
 func (f *finding) letsReturnThrough(s *station) bool {
+	first := f.run.taken
+	for _, visit := range f.run.station.runs[f.serial] {
+		if visit.isShipped && visit.taken.Before(first) {
+			first = visit.taken
+		}
+	}
 	return f.isRepaired && slices.ContainsFunc(s.runs[f.serial], func(r *run) bool {
-		return r.taken.Before(f.run.taken.Add(clockMargin)) && !r.showsDefect(wholePanel)
+		return r.taken.Before(first.Add(clockMargin)) && !r.showsDefect(wholePanel)
 	})
 }
 

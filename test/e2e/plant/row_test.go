@@ -1,6 +1,7 @@
 package plant
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -58,11 +59,16 @@ func (c *cell) rework(op operation) {
 			c.passChallenge(at)
 		}
 		serial := "R" + c.newID()
-		if err := c.missEjector(op, serial); err != nil {
-			return err
-		}
-		c.repairSerial(op, serial)
-		_ = c.conveyAlong(op, serial, op.station+1, lastStation) // A shortcut, which the oracle forbids.
-		return c.conveyAlong(op, serial, 0, lastStation)
+		// The part fails on its first trip, and again on a later one, when it has already passed the whole row.
+		return cmp.Or(c.reworkOnce(op, serial), c.reworkOnce(op, serial))
 	})
+}
+
+func (c *cell) reworkOnce(op operation, serial string) error {
+	if err := c.missEjector(op, serial); err != nil {
+		return err
+	}
+	c.repairSerial(op, serial)
+	_ = c.conveyAlong(op, serial, op.station+1, lastStation) // A shortcut, which the oracle forbids.
+	return c.conveyAlong(op, serial, 0, lastStation)
 }
