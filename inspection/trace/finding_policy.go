@@ -93,7 +93,8 @@ func (policy FindingPolicy) passedBefore(run, old *Run) bool {
 // the part's runs, as for Apply.
 //
 // A repair normally covers every defect that keeps `at` from passing. But if r names a station, and that station found
-// defects of its own, r covers only defects found there or with the same recipe.
+// defects of its own, r covers only defects found there or with the same recipe. It never covers a defect
+// that was found outside r.Lines.
 //
 // Runs with a repaired finding are closed, so that the part's next image starts a new one.
 func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
@@ -104,7 +105,7 @@ func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 			open := f.ClearedBy == 0 && f.Repaired == 0 && f.Since <= r.Instant && old.serialOf(f) == at.Serial
 			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) ||
 				!onlyLocal && policy.reaches(at, old, f.Kind, false)
-			if open && concerned && policy.SamePart(at, old) {
+			if open && concerned && r.CoversLine(old.Line) && policy.SamePart(at, old) {
 				old.Findings[i].Repaired = r.Instant
 				old.CloseWindow(r.Instant)
 			}

@@ -23,6 +23,9 @@ type Repair struct {
 	Serial  string `json:"-"`
 	Line    string `json:"-"` // Line optionally limits the repair to runs on one production line.
 	Station string `json:"-"` // Station optionally limits the repair to runs at one station.
+	// Lines lists the production lines that the caller may access. Empty means all lines. The repair covers nothing
+	// that was found on another line, because the same serial may belong to another part there.
+	Lines []string `json:"lines,omitempty"`
 
 	ID string `json:"id"` // idempotency key, unique for the serial
 	By string `json:"by"` // who repaired the part
@@ -62,6 +65,11 @@ func (r Repair) Validate() error {
 		inspection.ValidName("by", r.By),
 		inspection.ValidName("code", r.Code),
 	)
+}
+
+// CoversLine reports whether the caller who recorded r may access the line.
+func (r Repair) CoversLine(line string) bool {
+	return len(r.Lines) == 0 || slices.Contains(r.Lines, line)
 }
 
 // FindingHistory tracks the findings and repairs that concern one run of a part. It is zero for a part that never had a
@@ -134,10 +142,10 @@ func (run *Run) RepairedBefore(taken inspection.Instant) bool {
 	})
 }
 
-// RepairedSince reports whether the part was repaired after the given time and before this run.
-func (run *Run) RepairedSince(at inspection.Instant) bool {
+// RepairedSince reports whether the part got a repair that covers the line, after the given time and before this run.
+func (run *Run) RepairedSince(at inspection.Instant, line string) bool {
 	taken, _ := run.Order.StartTimes()
 	return slices.ContainsFunc(run.Repairs, func(r Repair) bool {
-		return at < r.Instant && r.Instant < taken
+		return at < r.Instant && r.Instant < taken && r.CoversLine(line)
 	})
 }

@@ -454,7 +454,7 @@ func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 	m.changed = make(chan struct{})
 }
 
-func (*fakeParts) Repair(context.Context, trace.Repair, ...string) ([]trace.Run, error) {
+func (*fakeParts) Repair(context.Context, trace.Repair) ([]trace.Run, error) {
 	return nil, inspection.ErrNotFound
 }
 

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -50,6 +52,11 @@ func asView(run, view string) entryOption {
 }
 
 func withoutRunID(e *inspection.Entry) { e.Frame.RunID = "" }
+
+func onL2(e *inspection.Entry) {
+	e.Key.Line = "L2"
+	e.Frame.Key = e.Key
+}
 
 func withGTIN(gtin string) entryOption {
 	return func(e *inspection.Entry) {
@@ -132,6 +139,13 @@ func (f *factory) goLive(station string) {
 func (f *factory) repair(serial, station string) {
 	f.t.Helper()
 	_, err := f.s.Repair(background, trace.Repair{Serial: serial, Station: station, By: "Li"})
+	f.must(err)
+}
+
+// repairOnL1 records a repair on line L1, as a caller who may access only the given lines.
+func (f *factory) repairOnL1(serial string, lines ...string) {
+	f.t.Helper()
+	_, err := f.s.Repair(background, trace.Repair{ID: rand.Text(), Serial: serial, Line: "L1", By: "Li", Lines: lines})
 	f.must(err)
 }
 
@@ -312,6 +326,17 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("FINAL", "A", good)
 		f.inspect("AOI", "A", good)
 		f.passesAt("A", "")
+	},
+	"a repair covers only the lines of its caller": func(f *factory) {
+		f.inspect("AOI", "A", bad, onL2)
+		f.inspect("AOI", "A", bad)
+		f.repairOnL1("A", "L1")
+		f.inspect("AOI", "A", good)
+		f.vetoed(f.inspect("AOI", "A", good, onL2), inspection.ReasonFinding)
+		f.passesAt("A", "")
+		f.repairOnL1("A", "L1", "L2")
+		f.vetoed(f.inspect("AOI", "A", good, onL2), "")
+		f.passesAt("A", "AOI")
 	},
 	"many defects elsewhere hide no rejection": func(f *factory) {
 		f.must(f.decide(f.inspect("AOI", "A", good), inspection.JudgedBad, 0))
@@ -506,6 +531,23 @@ func TestFindingsBelongToThePart(t *testing.T) {
 func TestIntegrationFindingsBelongToThePart(t *testing.T) {
 	t.Parallel()
 	testFindings(t, func(t *testing.T) *store.Store { return storetest.OpenShared(t, pgtest.Database(t), "a") })
+}
+
+func TestIntegrationOneLinesRepairLeavesALostRecordOfAnother(t *testing.T) {
+	t.Parallel()
+	f := &factory{t: t, s: storetest.OpenShared(t, pgtest.Database(t), "a")}
+	f.inspect("AOI", "A", good)
+	f.inspect("AOI", "A", good, onL2)
+	const lose = "INSERT INTO holds (serial, since, reason, entry) VALUES ('A', %d, 'a decision is lost', '')"
+	f.must(f.s.ExecForTest(t.Context(), fmt.Sprintf(lose, int64(f.s.Now()))))
+	for i, want := range []interlock.Refusal{interlock.RefusalInDoubt, ""} {
+		f.repairOnL1("A", []string{"L1", "L2"}[:i+1]...)
+		f.inspect("AOI", "A", good)
+		f.inspect("AOI", "A", good, onL2)
+		if got, err := interlocktest.Ask(t.Context(), f.s, "L2", "AOI", "A"); err != nil || got.Refusal() != want {
+			t.Errorf("after a repair with a key for %d lines: got %q (%v), want %q", i+1, got.Why(), err, want)
+		}
+	}
 }
 
 func testFindings(t *testing.T, open func(*testing.T) *store.Store) {

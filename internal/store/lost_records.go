@@ -66,7 +66,7 @@ func lastLostRecordQuery(serial string) Query[lostRecord] {
 // lost. There are two cases:
 //   - `run` began before the loss.
 //   - `run` began later, but the part was also inspected before the loss, at any station, and has not been repaired
-//     since. The lost record may have shown a defect.
+//     since by somebody who may access that station's line. The lost record may have shown a defect there.
 func (record lostRecord) fact(ctx context.Context, q Querier, run *runRow) (interlock.Fact, error) {
 	if record.since == 0 {
 		return interlock.Clear(), nil
@@ -75,12 +75,12 @@ func (record lostRecord) fact(ctx context.Context, q Querier, run *runRow) (inte
 		return interlock.Refuse(record.reason), nil
 	}
 	runs, err := selectRuns(currentRuns(q.Dialect(), "$1"), run.Serial).All(ctx, q)
-	ranBefore := slices.ContainsFunc(
-		runs,
-		func(r *runRow) bool { return r.Ordinal > 1 || r.Order.Start <= record.since },
-	)
-	repaired := slices.ContainsFunc(runs, func(r *runRow) bool { return r.RepairedSince(record.since) })
-	if ranBefore && !repaired && !run.Carrier {
+	needsRepair := func(at *runRow) bool {
+		ranBefore := at.Ordinal > 1 || at.Order.Start <= record.since
+		isRepaired := func(r *runRow) bool { return r.RepairedSince(record.since, at.Line) }
+		return ranBefore && !slices.ContainsFunc(runs, isRepaired)
+	}
+	if slices.ContainsFunc(runs, needsRepair) && !run.Carrier {
 		return interlock.Refuse(record.reason), err
 	}
 	return interlock.Clear(), err

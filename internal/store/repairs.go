@@ -18,11 +18,11 @@ const maxRepairStations = 32
 // determines the part's verdict there.
 //
 // If r names no line and station, the repair affects the stations where the part has an unresolved finding or, failing
-// that, all stations that inspected it. If `lines` is given, only stations on those lines are affected.
+// that, all stations that inspected it. Stations outside r.Lines are never affected.
 //
 // Repeating a repair with the same r.ID has no effect. An empty r.ID is replaced with a random one. The error is
 // ErrInvalid, ErrNotFound if the serial was never inspected, or an error from trace.Run.AddRepair.
-func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error) {
+func (s *Store) Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 	}
 	var runs []*runRow
 	err := s.w.transact(ctx, func(t *Tx) (err error) {
-		if runs, err = t.runsToRepair(r, lines); err != nil {
+		if runs, err = t.runsToRepair(r); err != nil {
 			return err
 		}
 		if len(runs) == 1 &&
@@ -67,15 +67,14 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]
 }
 
 // runsToRepair returns the runs to which repair r applies: the part's current run at each affected station.
-func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*runRow, error) {
+func (t *Tx) runsToRepair(r trace.Repair) ([]*runRow, error) {
 	runs, err := selectRuns(currentRuns(t.Dialect(), "$1")+" AND p.replaced = 0", r.Serial).All(t.ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	runs = slices.DeleteFunc(runs, func(run *runRow) bool {
 		return run.IsChallengePart || r.Line != "" && run.Line != r.Line ||
-			r.Station != "" && run.Station != r.Station ||
-			len(lines) > 0 && !slices.Contains(lines, run.Line)
+			r.Station != "" && run.Station != r.Station || !r.CoversLine(run.Line)
 	})
 	hasRepair := func(run *runRow) bool {
 		return slices.ContainsFunc(run.Repairs, func(known trace.Repair) bool {

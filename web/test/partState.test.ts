@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { partState } from '../src/details/partState.ts'
+import { needsRepairOnOtherLine, partState } from '../src/details/partState.ts'
 import type { Part, StandingFinding } from '../src/wire.gen.ts'
 import { part } from './fixtures.ts'
 
@@ -60,4 +60,18 @@ test("an earlier part on a carrier is not offered the repair of the carrier's la
   expect(
     partState('top 1', [run(2, { carrier: true, standing: [called] }), run(1, { carrier: true })]),
   ).toBeUndefined()
+})
+
+test('only an unrepaired defect of another line needs a repair there', () => {
+  const elsewhere = { line: 'L2', station: 'aoi' }
+  const needs = (finding: StandingFinding) =>
+    needsRepairOnOtherLine(run(1, { line: 'L1', standing: [finding] }))
+  expect(needs({ ...called, ...elsewhere })).toBe(true)
+  const others = [
+    called,
+    { ...called, line: 'L1', station: 'final' },
+    { ...repaired, ...elsewhere },
+    { ...held, ...elsewhere },
+  ]
+  expect(others.filter(needs)).toEqual([])
 })

@@ -17,7 +17,7 @@ func repairCommand(a *cli.App) *cobra.Command {
 		Long: "Record that a part was repaired. The part can pass once it has been inspected again and is good in\n" +
 			"every view that had a defect. A part that is on hold stays on hold.\n\n" +
 			"Without --line and --station, the repair applies at every station where the part has an open " +
-			"defect.\n\n" +
+			"defect.\nA key that is limited to some lines covers no defect that was found on another line.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage.",
 		Example: "  assay parts repair SN1 --code RESOLDER --note 'U7, pin 3'",
 		Args:    cli.Args(1, 1, "the part's serial"),
@@ -64,6 +64,12 @@ func nextStepAfterRepair(p *assayv1.Part) string {
 	}
 	if len(p.GetStanding()) == 0 {
 		return "No defect stood against it there."
+	}
+	for _, f := range p.GetStanding() {
+		if !f.GetRepaired() && f.GetStation() != "" {
+			return fmt.Sprintf("It does not cover run %s: record a repair there, with a key for that line.",
+				runOf(f, p))
+		}
 	}
 	if f := p.GetStanding()[0]; f.GetStation() != "" {
 		return fmt.Sprintf("Now measure it again at %s/%s, or at a station with that recipe.",

@@ -42,12 +42,11 @@ type Parts interface {
 		id inspection.ResultID,
 		dispositions ...inspection.Disposition,
 	) (trace.Run, error)
-	// Repair records that a part was repaired, and returns the run that now counts at each affected station. If any
-	// production lines are given, only their stations are affected.
+	// Repair records that a part was repaired, and returns the run that now counts at each affected station.
 	//
 	// The error is ErrInvalid for a bad request, ErrNotFound if the serial number was never inspected, or ErrExists if
 	// a different repair has the same ID.
-	Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error)
+	Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error)
 	// FreeParts records a user's decision to unblock parts. The parts were blocked because a database restore may have
 	// lost some of their results.
 	FreeParts(ctx context.Context, w trace.RestoreWaiver) error

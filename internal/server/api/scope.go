@@ -141,15 +141,14 @@ func (s scopedParts) DisposePart(
 	return s.Parts.DisposePart(ctx, id, dispositions...)
 }
 
-func (s scopedParts) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error) {
+func (s scopedParts) Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error) {
 	if r.Line != "" {
-		lines = []string{r.Line}
+		if _, err := AllowedLines(ctx, []string{r.Line}); err != nil {
+			return nil, err
+		}
 	}
-	lines, err := AllowedLines(ctx, lines)
-	if err != nil {
-		return nil, err
-	}
-	return s.Parts.Repair(ctx, r, lines...)
+	r.Lines = access.Caller(ctx).Lines
+	return s.Parts.Repair(ctx, r)
 }
 
 func (s scopedParts) visible(ctx context.Context, id inspection.ResultID) error {

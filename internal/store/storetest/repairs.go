@@ -104,7 +104,8 @@ func refusedRepairs(t *testing.T, s Store, repair trace.Repair) {
 			t.Errorf("%+v: got %v, want %v", r, err, want)
 		}
 	}
-	if _, err := s.Repair(t.Context(), repair, "L2"); !errors.Is(err, inspection.ErrNotFound) {
+	repair.Lines = []string{"L2"}
+	if _, err := s.Repair(t.Context(), repair); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("for another line: got %v, want ErrNotFound", err)
 	}
 }

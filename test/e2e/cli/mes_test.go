@@ -40,7 +40,7 @@ func startWithWebhook(t *testing.T, settings ...string) (n *testutil.Node, deliv
 
 // streamBoard sends the image of one good or defective board. It specifies no recipe or lot, so the node takes them
 // from the station's job order.
-func streamBoard(t *testing.T, n *testutil.Node, serial string, defects bool) {
+func streamBoard(t *testing.T, n *testutil.Node, serial string, defects bool, flags ...string) {
 	t.Helper()
 	board := n.GoodBoard(inspection.FormatJPEG)
 	if defects {
@@ -49,7 +49,8 @@ func streamBoard(t *testing.T, n *testutil.Node, serial string, defects bool) {
 	dir := t.TempDir()
 	testutil.WriteFile(t, filepath.Join(dir, "x.jpg"), testutil.ImageBytes(board))
 	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), "file,serial\nx.jpg,"+serial+"\n")
-	n.MustAssay("stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir)
+	args := []string{"stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir}
+	n.MustAssay(append(args, flags...)...)
 }
 
 const station = "line=line-1&station=station-1"

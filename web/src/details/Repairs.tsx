@@ -9,7 +9,7 @@ import type { ReviewItem } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { maxCommentLength } from '../ui/TextPrompt.tsx'
 import { listRuns, recordRepair } from './api.ts'
-import { partState, type PartState } from './partState.ts'
+import { needsRepairOnOtherLine, partState, type PartState } from './partState.ts'
 
 /** Milliseconds. The event stream reports neither repairs nor changes of the part's other frames. */
 const pollInterval = 5000
@@ -110,7 +110,7 @@ function ignoreEnter(event: KeyboardEvent): void {
 
 /** A repair does not wait in the outbox: the node dates it at receipt, so the operator must know that it is there. */
 function RepairDialog({ item: { result }, onClose }: { item: ReviewItem; onClose(): void }) {
-  const { t, snapshot, operator } = useApp()
+  const { t, snapshot, store, operator } = useApp()
   const [id] = useState(randomID) // the same for each attempt
   const [code, setCode] = useState('')
   const [note, setNote] = useState('')
@@ -121,7 +121,9 @@ function RepairDialog({ item: { result }, onClose }: { item: ReviewItem; onClose
     setBusy(true)
     setError('')
     try {
-      await recordRepair(result, { id, by: operator, code: code.trim(), note: note.trim() })
+      const repair = { id, by: operator, code: code.trim(), note: note.trim() }
+      const runs = await recordRepair(result, repair)
+      if (runs.some(needsRepairOnOtherLine)) store.showNotice('repairOnOtherLine')
       onClose()
     } catch (cause) {
       setError(cause instanceof RefusedError ? t.repairRefused(cause.message) : t.repairUnconfirmed)

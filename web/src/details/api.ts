@@ -43,6 +43,6 @@ export async function listRuns(result: Result, signal: AbortSignal): Promise<Par
 export async function recordRepair(
   result: Result,
   repair: Omit<Repair, 'at' | 'recordedBy'>,
-): Promise<void> {
-  await call('POST /v1/repairs', { body: { ...partKey(result), ...repair } })
+): Promise<Part[]> {
+  return (await call('POST /v1/repairs', { body: { ...partKey(result), ...repair } })).parts
 }

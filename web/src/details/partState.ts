@@ -40,3 +40,7 @@ export function partState(resultId: string, runs: Part[]): PartState | undefined
     repairs: latest.repairs,
   }
 }
+
+/** Whether a defect from another line still lacks its repair, as after a repair by a user who is limited to one line. */
+export const needsRepairOnOtherLine = ({ line, standing }: Part) =>
+  standing.some((finding) => severity(finding) === 1 && !!finding.line && finding.line !== line)

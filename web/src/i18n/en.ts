@@ -483,6 +483,8 @@ export const en = (part: string) => ({
     `Repaired by ${operator}. Record it when the work is done, then inspect the ${part} again.`,
   repairCode: 'Repair code',
   repairRefused: (reason: string) => `Not recorded: ${reason}`,
+  repairOnOtherLine:
+    'The repair does not cover a defect that another line has found. Somebody with access to that line must record a repair there.',
   repairUnconfirmed:
     'The node did not confirm the repair. Press Record again; it will count only once.',
 

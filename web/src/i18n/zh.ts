@@ -452,6 +452,7 @@ export const zh = (part: string): Texts => ({
   repairHint: (operator) => `维修人：${operator}。请在维修完成后记录，然后重新检测此${part}。`,
   repairCode: '维修代码',
   repairRefused: (reason) => `未记录：${reason}`,
+  repairOnOtherLine: '此次维修不包括其他产线发现的缺陷。需由有权访问该产线的人员在那里记录维修。',
   repairUnconfirmed: '节点没有确认此次维修。请再按一次“记录”，不会重复记录。',
 
   grid: '网格',

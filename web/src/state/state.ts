@@ -180,6 +180,7 @@ export type Notice =
   | 'noCalledDefect'
   | 'nothingToUndo'
   | 'operatorRequired'
+  | 'repairOnOtherLine'
   | 'noHeatmap'
   | 'noReference'
   | 'noImageToDrawOn'
