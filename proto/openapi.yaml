@@ -5827,7 +5827,7 @@ paths:
     post:
       tags:
         - Settings
-      description: Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns FAILED_PRECONDITION if the change shortens retention and delete_history is not set.
+      description: Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns FAILED_PRECONDITION if the change shortens retention and delete_history is not set. The error then says how many results and images the change would delete.
       operationId: applySettings
       requestBody:
         content:
@@ -18931,7 +18931,7 @@ components:
           description: Required.
         line:
           type: string
-          description: The line and station at which the repair applies. If both are empty, it applies wherever the part has an unresolved problem. If the part has none, it applies wherever the part was inspected.
+          description: The line and station at which the repair applies. If both are empty, it applies wherever the part has an unresolved problem. If the part has none, it applies wherever the part was inspected. A credential that is limited to some lines covers no problem that was found on another line.
         station:
           type: string
         by:
@@ -18945,7 +18945,7 @@ components:
           description: At most 1000 bytes.
         id:
           type: string
-          description: An idempotency key, such as a random UUID. Set it if the call may be retried. Otherwise a retry counts as a second repair, and wrongly covers any defects found since the first call.
+          description: An idempotency key, such as a random UUID. Give each repair its own. Without an id, an identical call within ten minutes is taken for a retry, unless the setting parts.repeats_cover_new_failures is on. A later retry counts as a second repair, and wrongly covers any defects found since the first call.
       required:
         - serial
       example:
@@ -18962,8 +18962,12 @@ components:
           items:
             $ref: '#/components/schemas/Part'
           description: The part's current state at each station that the repair affects.
+        repeated:
+          type: boolean
+          description: True if the call was a retry of a recorded repair. It has changed nothing, so it covers no defect that was found after the first call. To record another repair, give it a new id.
       required:
         - parts
+        - repeated
     RedeliverRequest:
       type: object
       properties:
@@ -20040,7 +20044,7 @@ components:
           type: array
           items:
             type: string
-          description: The Challenge.etag values that the user has seen. The call is refused if the station has failed another test since then. An empty list skips this check.
+          description: The Challenge.etag values that the user has seen. The call is refused if the station has failed another test since then. With an empty list, the call is refused only if it is identical to a waiver of the last ten minutes, unless the setting parts.repeats_cover_new_failures is on.
     ResumeStationResponse:
       type: object
       properties:

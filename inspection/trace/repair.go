@@ -21,8 +21,8 @@ const (
 // Repair records that a part was reworked. The part's defects are cleared if it passes a run after the repair.
 type Repair struct {
 	Serial  string `json:"-"`
-	Line    string `json:"-"` // Line optionally limits the repair to runs on one production line.
-	Station string `json:"-"` // Station optionally limits the repair to runs at one station.
+	Line    string `json:"line,omitempty"`    // Line optionally limits the repair to runs on one production line.
+	Station string `json:"station,omitempty"` // Station optionally limits the repair to runs at one station.
 	// Lines lists the production lines that the caller may access. Empty means all lines. The repair covers nothing
 	// that was found on another line, because the same serial may belong to another part there.
 	Lines []string `json:"lines,omitempty"`
@@ -40,6 +40,14 @@ type Repair struct {
 	Instant inspection.Instant `json:"instant"`
 	// After is the Run.Number of the run that determined the part's verdict when the repair was made.
 	After int64 `json:"after"`
+}
+
+// RepairOutcome is the answer to a Repair.
+type RepairOutcome struct {
+	// Runs lists the run that determines the part's verdict at each affected station.
+	Runs []Run
+	// Repeated is true if the repair was already recorded. The call has then changed nothing.
+	Repeated bool
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that r breaks, or nil.

@@ -55,6 +55,11 @@ type Parts struct {
 	// come at least 10 s after the previous inspection. A retest never clears a part that is on hold or that an
 	// operator judged bad. With 0, every defect must be repaired or marked as a false call.
 	MaxRetests int `koanf:"max_retests"`
+	// Let an identical repair without an `id`, or an identical waiver of a challenge without `etags`, count as a new one
+	// at once. By default, such a call is taken for a retry for 10 minutes, and covers no failure that came after the
+	// first call. With this setting, a program that repeats a call after a timeout can free a bad part or a faulty
+	// station.
+	RepeatsCoverNewFailures bool `koanf:"repeats_cover_new_failures"`
 	// Set this if different products may have the same serial. A part is then identified by its serial plus the GTIN or
 	// part number in its barcode. If the barcode has neither, each recipe counts as a separate product. A part that has a
 	// defect, is suspect or is on hold under one recipe can then still pass under another. When asked about a serial, a

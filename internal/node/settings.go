@@ -130,7 +130,8 @@ func partRules(c config.Parts, revision int) store.PartRules {
 			SerialsPerProduct: c.SerialsPerProduct,
 			Independent:       c.IndependentStations,
 		},
-		Carriers: c.CarrierStations,
+		Carriers:                c.CarrierStations,
+		RepeatsCoverNewFailures: c.RepeatsCoverNewFailures,
 	}
 }
 

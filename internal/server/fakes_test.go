@@ -454,8 +454,8 @@ func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 	m.changed = make(chan struct{})
 }
 
-func (*fakeParts) Repair(context.Context, trace.Repair) ([]trace.Run, error) {
-	return nil, inspection.ErrNotFound
+func (*fakeParts) Repair(context.Context, trace.Repair) (trace.RepairOutcome, error) {
+	return trace.RepairOutcome{}, inspection.ErrNotFound
 }
 
 func (*fakeCluster) Connect(string) (grpc.ClientConnInterface, error) {

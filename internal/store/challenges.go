@@ -408,6 +408,7 @@ func (s *Store) ChallengeEvents(ctx context.Context, q trace.ChallengeQuery) ([]
 //   - ErrInvalid if w is invalid.
 //   - ErrRefused if no challenge has failed or is overdue.
 //   - ErrStale if another challenge has failed since the call began, or since w.ETags were read.
+//     Without ETags, it is also returned for an identical waiver within trace.RetryWindow.
 func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) error {
 	if err := w.Validate(); err != nil {
 		return err
@@ -423,6 +424,9 @@ func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) er
 		if len(waived) == 0 {
 			return fmt.Errorf("%w: no challenge has failed or is overdue: see 'assay challenges'",
 				inspection.ErrRefused)
+		}
+		if err := t.refuseRetriedWaiver(w); err != nil {
+			return err
 		}
 		for _, c := range waived {
 			isUnseen := len(w.ETags) > 0 && !slices.Contains(w.ETags, c.ETag())
@@ -442,16 +446,26 @@ func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) er
 	return nil
 }
 
+// These are the words for what a waiver waives, in a station's history and in the audit log.
+const (
+	overdueCheck = "overdue check"
+	failedCheck  = "failed check"
+)
+
+func waiverDetail(w trace.ChallengeWaiver, what string) string {
+	return fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason)
+}
+
 func (t *Tx) waive(c *challengeRow, w trace.ChallengeWaiver) error {
-	what := "overdue check"
+	what := overdueCheck
 	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
-		what = "failed check"
+		what = failedCheck
 	}
 	now := trace.RunStart{Taken: t.w.monotonic.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
 	if err := t.loadTransitions(c, now.Taken); err != nil {
 		return err
 	}
-	c.Waive(now, fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason))
+	c.Waive(now, waiverDetail(w, what))
 	if err := t.saveChallenge(c); err != nil {
 		return err
 	}

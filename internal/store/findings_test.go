@@ -138,7 +138,7 @@ func (f *factory) goLive(station string) {
 
 func (f *factory) repair(serial, station string) {
 	f.t.Helper()
-	_, err := f.s.Repair(background, trace.Repair{Serial: serial, Station: station, By: "Li"})
+	_, err := f.s.Repair(background, trace.Repair{ID: rand.Text(), Serial: serial, Station: station, By: "Li"})
 	f.must(err)
 }
 

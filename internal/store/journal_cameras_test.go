@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"crypto/rand"
 	"fmt"
 	"testing"
 
@@ -43,7 +44,10 @@ func (c *duplicateCamera) measure(v inspection.Verdict) {
 func (c *duplicateCamera) passesWhenMeasured() {
 	c.node.t.Helper()
 	c.node.eventually("a new measurement passes", func() error {
-		if _, err := c.node.store.Repair(background, trace.Repair{Serial: "SN", By: "Li"}); err != nil {
+		if _, err := c.node.store.Repair(
+			background,
+			trace.Repair{ID: rand.Text(), Serial: "SN", By: "Li"},
+		); err != nil {
 			return err
 		}
 		if c.measure(good); c.node.ask("A", "SN") != yes {

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -147,7 +148,7 @@ func (n *journalNode) answers(station, serial, want string) {
 func (n *journalNode) passesWhenMeasured(station, serial string) {
 	n.t.Helper()
 	n.eventually("a new measurement passes", func() error {
-		_, err := n.store.Repair(background, trace.Repair{Serial: serial, Station: station, By: "Li"})
+		_, err := n.store.Repair(background, trace.Repair{ID: rand.Text(), Serial: serial, Station: station, By: "Li"})
 		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
 			return err
 		}

@@ -23,6 +23,8 @@ type PartRules struct {
 	// Carriers lists the stations at which a serial number identifies a reusable carrier rather than the part on it.
 	// Each entry has the form LINE/STATION.
 	Carriers []string
+	// RepeatsCoverNewFailures makes an identical repair or waiver count as a new one, even within trace.RetryWindow.
+	RepeatsCoverNewFailures bool
 }
 
 func (r *PartRules) isNoRead(serial string) bool {

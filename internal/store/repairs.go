@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -14,20 +15,17 @@ import (
 // maxRepairStations is the maximum number of stations to which one repair may apply.
 const maxRepairStations = 32
 
-// Repair durably records that a part was repaired just now. For each affected station, it returns the run that
-// determines the part's verdict there.
+// Repair durably records that a part was repaired just now.
 //
 // If r names no line and station, the repair affects the stations where the part has an unresolved finding or, failing
 // that, all stations that inspected it. Stations outside r.Lines are never affected.
 //
-// Repeating a repair with the same r.ID has no effect. An empty r.ID is replaced with a random one. The error is
-// ErrInvalid, ErrNotFound if the serial was never inspected, or an error from trace.Run.AddRepair.
-func (s *Store) Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error) {
+// Repeating a repair with the same r.ID has no effect. Without an ID, the same holds for an identical repair within
+// trace.RetryWindow, and any other repair gets a random ID. The error is ErrInvalid, ErrNotFound if the serial was
+// never inspected, or an error from trace.Run.AddRepair.
+func (s *Store) Repair(ctx context.Context, r trace.Repair) (outcome trace.RepairOutcome, _ error) {
 	if err := r.Validate(); err != nil {
-		return nil, err
-	}
-	if r.ID == "" {
-		r.ID = rand.Text()
+		return outcome, err
 	}
 	r.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
 	r.Instant = s.CaptureTime(inspection.Capture{Received: time.Now()}).Latest
@@ -35,35 +33,51 @@ func (s *Store) Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error)
 		j.yieldToBacklog(ctx)
 	}
 	var runs []*runRow
+	var added bool
 	err := s.w.transact(ctx, func(t *Tx) (err error) {
-		if runs, err = t.runsToRepair(r); err != nil {
+		if runs, added, err = t.recordRepair(r); err != nil {
 			return err
-		}
-		if len(runs) == 1 &&
-			t.w.shared { // This is the usual case, and it saves three round trips under the write lock.
-			t.prefetchChanges(runs)
-			t.prefetch(transactionScope{}, auditHeadQuery.Statement)
-		}
-		for i, run := range runs {
-			runs[i], err = runByNumber(run.n).One(t.ctx, t)
-			if err != nil { // The run was reloaded above, because an earlier iteration may have changed it.
-				return err
-			}
-			if err := t.addRepair(runs[i], r); err != nil {
-				return err
-			}
 		}
 		return loadResultIDs(t.ctx, t, runs)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("store: repair of part %q: %w", r.Serial, err)
+		return outcome, fmt.Errorf("store: repair of part %q: %w", r.Serial, err)
 	}
 	s.changes.Notify()
-	parts := make([]trace.Run, len(runs))
-	for i, run := range runs {
-		parts[i] = run.Run
+	outcome.Repeated = !added
+	for _, run := range runs {
+		outcome.Runs = append(outcome.Runs, run.Run)
 	}
-	return parts, nil
+	return outcome, nil
+}
+
+// recordRepair adds repair r to the runs to which it applies, and returns those runs. The result `added` is false if r
+// was already recorded.
+func (t *Tx) recordRepair(r trace.Repair) (runs []*runRow, added bool, err error) {
+	retried, err := t.retriedRepair(r)
+	if err != nil {
+		return nil, false, err
+	}
+	r.ID = cmp.Or(r.ID, retried, rand.Text())
+	if runs, err = t.runsToRepair(r); err != nil || retried != "" {
+		return runs, false, err
+	}
+	if len(runs) == 1 && t.w.shared { // This is the usual case, and it saves three round trips under the write lock.
+		t.prefetchChanges(runs)
+		t.prefetch(transactionScope{}, auditHeadQuery.Statement)
+	}
+	for i, run := range runs {
+		// Reload the run, because an earlier iteration may have changed it.
+		if runs[i], err = runByNumber(run.n).One(t.ctx, t); err != nil {
+			return nil, false, err
+		}
+		known := len(runs[i].Repairs)
+		if err := t.addRepair(runs[i], r); err != nil {
+			return nil, false, err
+		}
+		added = added || len(runs[i].Repairs) > known
+	}
+	return runs, added, nil
 }
 
 // runsToRepair returns the runs to which repair r applies: the part's current run at each affected station.

@@ -3,6 +3,7 @@ package store_test
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -207,7 +208,7 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 func (s *station) repair() {
 	s.t.Helper()
 	s.wait(time.Millisecond)
-	_, err := s.store.Repair(background, trace.Repair{Serial: "A", By: "Li"})
+	_, err := s.store.Repair(background, trace.Repair{ID: rand.Text(), Serial: "A", By: "Li"})
 	s.must(err)
 }
 

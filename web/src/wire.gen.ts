@@ -2073,7 +2073,7 @@ export interface paths {
         put?: never;
         /**
          * Apply settings
-         * @description Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns FAILED_PRECONDITION if the change shortens retention and delete_history is not set.
+         * @description Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns FAILED_PRECONDITION if the change shortens retention and delete_history is not set. The error then says how many results and images the change would delete.
          */
         post: operations["applySettings"];
         delete?: never;
@@ -8842,7 +8842,7 @@ export interface components {
         RecordRepairRequest: {
             /** @description Required. */
             serial: string;
-            /** @description The line and station at which the repair applies. If both are empty, it applies wherever the part has an unresolved problem. If the part has none, it applies wherever the part was inspected. */
+            /** @description The line and station at which the repair applies. If both are empty, it applies wherever the part has an unresolved problem. If the part has none, it applies wherever the part was inspected. A credential that is limited to some lines covers no problem that was found on another line. */
             line?: string;
             station?: string;
             /** @description Who repaired the part. Defaults to the credential's name, and is required without a credential. */
@@ -8851,12 +8851,14 @@ export interface components {
             code?: string;
             /** @description At most 1000 bytes. */
             note?: string;
-            /** @description An idempotency key, such as a random UUID. Set it if the call may be retried. Otherwise a retry counts as a second repair, and wrongly covers any defects found since the first call. */
+            /** @description An idempotency key, such as a random UUID. Give each repair its own. Without an id, an identical call within ten minutes is taken for a retry, unless the setting parts.repeats_cover_new_failures is on. A later retry counts as a second repair, and wrongly covers any defects found since the first call. */
             id?: string;
         };
         RecordRepairResponse: {
             /** @description The part's current state at each station that the repair affects. */
             parts: components["schemas"]["Part"][];
+            /** @description True if the call was a retry of a recorded repair. It has changed nothing, so it covers no defect that was found after the first call. To record another repair, give it a new id. */
+            repeated: boolean;
         };
         RedeliverRequest: {
             name?: string;
@@ -9435,7 +9437,7 @@ export interface components {
             reason?: string;
             /** @description Who decides. A credential's name replaces it. */
             by?: string;
-            /** @description The Challenge.etag values that the user has seen. The call is refused if the station has failed another test since then. An empty list skips this check. */
+            /** @description The Challenge.etag values that the user has seen. The call is refused if the station has failed another test since then. With an empty list, the call is refused only if it is identical to a waiver of the last ten minutes, unless the setting parts.repeats_cover_new_failures is on. */
             etags?: string[];
         };
         ResumeStationResponse: {

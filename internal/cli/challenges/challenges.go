@@ -201,7 +201,9 @@ func resumeCommand(a *cli.App) *cobra.Command {
 		Short: "Resume a station without a challenge, if a challenge part is lost or damaged",
 		Long: "Let a station resume production although its challenge has failed or is overdue. The audit log\n" +
 			"records this as an override. The interlock still refuses the suspect parts, and the parts that\n" +
-			"were inspected while the station was stopped.\n\n" + cli.ExitStatusHelp,
+			"were inspected while the station was stopped.\n\n" +
+			"The same command within ten minutes is taken for a retry, and is refused. If the station has\n" +
+			"stopped again, give another reason.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay challenges resume line-1/aoi --reason \"CHECK-BAD is broken; checked with a scrap part\"",
 		Args:    cli.Args(1, 1, "a station as LINE/STATION"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -18,6 +18,7 @@ func repairCommand(a *cli.App) *cobra.Command {
 			"every view that had a defect. A part that is on hold stays on hold.\n\n" +
 			"Without --line and --station, the repair applies at every station where the part has an open " +
 			"defect.\nA key that is limited to some lines covers no defect that was found on another line.\n\n" +
+			"Without --id, the same command within ten minutes is taken for a retry, and records nothing.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage.",
 		Example: "  assay parts repair SN1 --code RESOLDER --note 'U7, pin 3'",
 		Args:    cli.Args(1, 1, "the part's serial"),
@@ -36,6 +37,15 @@ func repairCommand(a *cli.App) *cobra.Command {
 			}
 			if a.JSON {
 				return a.PrintProto(resp)
+			}
+			if resp.GetRepeated() {
+				fmt.Fprintf(
+					a.Out,
+					"This repair of %s was already recorded, so it covers no defect that was found since. "+
+						"To record another repair, give it a new --id.\n",
+					cli.Sanitize(req.GetSerial()),
+				)
+				return nil
 			}
 			for _, p := range resp.GetParts() {
 				fmt.Fprintf(a.Out, "The repair of %s is recorded at %s/%s. %s\n",

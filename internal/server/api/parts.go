@@ -46,7 +46,7 @@ type Parts interface {
 	//
 	// The error is ErrInvalid for a bad request, ErrNotFound if the serial number was never inspected, or ErrExists if
 	// a different repair has the same ID.
-	Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error)
+	Repair(ctx context.Context, r trace.Repair) (trace.RepairOutcome, error)
 	// FreeParts records a user's decision to unblock parts. The parts were blocked because a database restore may have
 	// lost some of their results.
 	FreeParts(ctx context.Context, w trace.RestoreWaiver) error

@@ -17,7 +17,7 @@ func (s *PartService) RecordRepair(
 	r *assayv1.RecordRepairRequest,
 ) (*assayv1.RecordRepairResponse, error) {
 	caller := AuthorName(ctx, "")
-	runs, err := s.Parts.Repair(ctx, trace.Repair{
+	outcome, err := s.Parts.Repair(ctx, trace.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),
 		Line:       inspection.CleanName(r.GetLine()),
 		Station:    inspection.CleanName(r.GetStation()),
@@ -30,8 +30,8 @@ func (s *PartService) RecordRepair(
 	if err != nil {
 		return nil, err
 	}
-	resp := &assayv1.RecordRepairResponse{}
-	for _, run := range runs {
+	resp := &assayv1.RecordRepairResponse{Repeated: outcome.Repeated}
+	for _, run := range outcome.Runs {
 		resp.Parts = append(resp.Parts, proto.FromPart(run))
 	}
 	return resp, nil

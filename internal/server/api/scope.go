@@ -141,10 +141,10 @@ func (s scopedParts) DisposePart(
 	return s.Parts.DisposePart(ctx, id, dispositions...)
 }
 
-func (s scopedParts) Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error) {
+func (s scopedParts) Repair(ctx context.Context, r trace.Repair) (trace.RepairOutcome, error) {
 	if r.Line != "" {
 		if _, err := AllowedLines(ctx, []string{r.Line}); err != nil {
-			return nil, err
+			return trace.RepairOutcome{}, err
 		}
 	}
 	r.Lines = access.Caller(ctx).Lines

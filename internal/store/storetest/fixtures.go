@@ -219,7 +219,7 @@ func WantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
 func Repair(t *testing.T, s *store.Store, serials ...string) {
 	t.Helper()
 	for _, serial := range serials {
-		_, err := s.Repair(t.Context(), trace.Repair{Serial: serial, By: "Li"})
+		_, err := s.Repair(t.Context(), trace.Repair{ID: fmt.Sprint(rand.Uint64()), Serial: serial, By: "Li"})
 		check(t, err)
 	}
 }

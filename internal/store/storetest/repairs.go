@@ -69,10 +69,14 @@ func repairs(t *testing.T, s Store) {
 		Code:   "RESOLDER",
 		Note:   "U7",
 	}
-	for range 2 {
-		runs, err := s.Repair(t.Context(), repair)
+	for _, isRepeat := range []bool{false, true} {
+		got, err := s.Repair(t.Context(), repair)
+		runs := got.Runs
 		if err != nil || len(runs) != 1 || runs[0].ID != before.ID || len(runs[0].Repairs) != 1 {
 			t.Fatalf("got %+v, %v; want one repair, with the last run at S1", runs, err)
+		}
+		if got.Repeated != isRepeat {
+			t.Errorf("got the answer repeated: %v, want %v", got.Repeated, isRepeat)
 		}
 	}
 	r := latest(t, s, "S1", "A")

@@ -45,7 +45,7 @@ type Store interface {
 		dispositions ...inspection.Disposition,
 	) (trace.Run, error)
 	CloseRuns(ctx context.Context) (closed int, err error)
-	Repair(ctx context.Context, r trace.Repair) ([]trace.Run, error)
+	Repair(ctx context.Context, r trace.Repair) (trace.RepairOutcome, error)
 	Now() inspection.Instant
 	CaptureTime(c inspection.Capture) inspection.CaptureTime
 }

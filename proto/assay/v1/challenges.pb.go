@@ -614,7 +614,8 @@ type ResumeStationRequest struct {
 	// Who decides. A credential's name replaces it.
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	// The Challenge.etag values that the user has seen. The call is refused if the station has failed another test since
-	// then. An empty list skips this check.
+	// then. With an empty list, the call is refused only if it is identical to a waiver of the last ten minutes, unless
+	// the setting parts.repeats_cover_new_failures is on.
 	Etags         []string `protobuf:"bytes,5,rep,name=etags,proto3" json:"etags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1104,7 +1104,8 @@ type RecordRepairRequest struct {
 	// Required.
 	Serial string `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
 	// The line and station at which the repair applies. If both are empty, it applies wherever the part has an unresolved
-	// problem. If the part has none, it applies wherever the part was inspected.
+	// problem. If the part has none, it applies wherever the part was inspected. A credential that is limited to some
+	// lines covers no problem that was found on another line.
 	Line    string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
 	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
 	// Who repaired the part. Defaults to the credential's name, and is required without a credential.
@@ -1113,8 +1114,9 @@ type RecordRepairRequest struct {
 	Code string `protobuf:"bytes,5,opt,name=code,proto3" json:"code,omitempty"`
 	// At most 1000 bytes.
 	Note string `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	// An idempotency key, such as a random UUID. Set it if the call may be retried. Otherwise a retry counts as a second
-	// repair, and wrongly covers any defects found since the first call.
+	// An idempotency key, such as a random UUID. Give each repair its own. Without an id, an identical call within ten
+	// minutes is taken for a retry, unless the setting parts.repeats_cover_new_failures is on. A later retry counts as a
+	// second repair, and wrongly covers any defects found since the first call.
 	Id            string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1202,7 +1204,10 @@ func (x *RecordRepairRequest) GetId() string {
 type RecordRepairResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part's current state at each station that the repair affects.
-	Parts         []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	Parts []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	// True if the call was a retry of a recorded repair. It has changed nothing, so it covers no defect that was found
+	// after the first call. To record another repair, give it a new id.
+	Repeated      bool `protobuf:"varint,2,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1242,6 +1247,13 @@ func (x *RecordRepairResponse) GetParts() []*Part {
 		return x.Parts
 	}
 	return nil
+}
+
+func (x *RecordRepairResponse) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
+	}
+	return false
 }
 
 type PartView struct {
@@ -2745,9 +2757,10 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x12\n" +
 	"\x04code\x18\x05 \x01(\tR\x04code\x12\x12\n" +
 	"\x04note\x18\x06 \x01(\tR\x04note\x12\x0e\n" +
-	"\x02id\x18\a \x01(\tR\x02id\"<\n" +
+	"\x02id\x18\a \x01(\tR\x02id\"X\n" +
 	"\x14RecordRepairResponse\x12$\n" +
-	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\"\x82\x01\n" +
+	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x1a\n" +
+	"\brepeated\x18\x02 \x01(\bR\brepeated\"\x82\x01\n" +
 	"\bPartView\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +

@@ -39,7 +39,8 @@ type SettingsServiceClient interface {
 	ListSettingsRevisions(ctx context.Context, in *ListSettingsRevisionsRequest, opts ...grpc.CallOption) (*ListSettingsRevisionsResponse, error)
 	// Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and
 	// other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns
-	// FAILED_PRECONDITION if the change shortens retention and delete_history is not set.
+	// FAILED_PRECONDITION if the change shortens retention and delete_history is not set. The error then says how many
+	// results and images the change would delete.
 	ApplySettings(ctx context.Context, in *ApplySettingsRequest, opts ...grpc.CallOption) (*ApplySettingsResponse, error)
 	// Restores a section's earlier values, by saving them as a new revision. It returns the same errors as ApplySettings.
 	RollbackSettings(ctx context.Context, in *RollbackSettingsRequest, opts ...grpc.CallOption) (*RollbackSettingsResponse, error)
@@ -107,7 +108,8 @@ type SettingsServiceServer interface {
 	ListSettingsRevisions(context.Context, *ListSettingsRevisionsRequest) (*ListSettingsRevisionsResponse, error)
 	// Replaces one or more sections of the settings atomically. This node uses the new values when the call returns, and
 	// other nodes follow within a second. Returns ABORTED if a section has changed since its `base` revision. Returns
-	// FAILED_PRECONDITION if the change shortens retention and delete_history is not set.
+	// FAILED_PRECONDITION if the change shortens retention and delete_history is not set. The error then says how many
+	// results and images the change would delete.
 	ApplySettings(context.Context, *ApplySettingsRequest) (*ApplySettingsResponse, error)
 	// Restores a section's earlier values, by saving them as a new revision. It returns the same errors as ApplySettings.
 	RollbackSettings(context.Context, *RollbackSettingsRequest) (*RollbackSettingsResponse, error)

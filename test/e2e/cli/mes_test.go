@@ -46,9 +46,15 @@ func streamBoard(t *testing.T, n *testutil.Node, serial string, defects bool, fl
 	if defects {
 		board = n.BadBoard(inspection.FormatJPEG)
 	}
+	streamFile(t, n, serial, "x.jpg", board, flags...)
+}
+
+// streamFile is like streamBoard, but sends the given board under the given file name.
+func streamFile(t *testing.T, n *testutil.Node, serial, name string, board inspection.Frame, flags ...string) {
+	t.Helper()
 	dir := t.TempDir()
-	testutil.WriteFile(t, filepath.Join(dir, "x.jpg"), testutil.ImageBytes(board))
-	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), "file,serial\nx.jpg,"+serial+"\n")
+	testutil.WriteFile(t, filepath.Join(dir, name), testutil.ImageBytes(board))
+	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), "file,serial\n"+name+","+serial+"\n")
 	args := []string{"stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir}
 	n.MustAssay(append(args, flags...)...)
 }

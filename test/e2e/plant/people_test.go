@@ -152,10 +152,15 @@ func (c *cell) clearCall(op operation) {
 func (c *cell) repair(op operation) { c.repairSerial(op, c.serial(op.part)) }
 
 func (c *cell) repairSerial(op operation, serial string) {
-	request := &assayv1.RecordRepairRequest{Serial: serial, By: operator, Id: c.newID()}
-	if call(c, op, assayv1.NewPartServiceClient, assayv1.PartServiceClient.RecordRepair, request) != nil {
-		c.noteRepair(request.GetSerial())
+	if c.sendRepair(op, serial, c.newID()) != nil {
+		c.noteRepair(serial)
 	}
+}
+
+// sendRepair records a repair without telling the oracle. It returns nil if the repair is refused.
+func (c *cell) sendRepair(op operation, serial, id string) *assayv1.RecordRepairResponse {
+	request := &assayv1.RecordRepairRequest{Serial: serial, By: operator, Id: id}
+	return call(c, op, assayv1.NewPartServiceClient, assayv1.PartServiceClient.RecordRepair, request)
 }
 
 // recentRuns returns up to count of the most recent runs, and a timestamp just before the earliest of them.
@@ -365,13 +370,17 @@ func (c *cell) setMode(op operation, mode assayv1.StationMode) {
 
 func (c *cell) waive(op operation) {
 	s := c.stations[op.station]
-	request := &assayv1.ResumeStationRequest{Line: s.line, Station: s.name, By: engineer, Reason: reason}
+	// Each waiver needs a reason of its own, or the node would take it for a retry of the last one.
+	request := &assayv1.ResumeStationRequest{Line: s.line, Station: s.name, By: engineer, Reason: reason + c.newID()}
 	// A refusal does not prove that nothing happened: an earlier attempt may have succeeded and lost its reply. So
 	// track all attempts.
 	var mayBeWaived atomic.Bool
 	command(c, op, func(ctx context.Context, n *node) (*assayv1.ResumeStationResponse, error) {
 		response, err := assayv1.NewChallengeServiceClient(n.conn).ResumeStation(ctx, request)
 		mayBeWaived.CompareAndSwap(false, !isRefusal(err))
+		if status.Code(err) == codes.Aborted { // The station has stopped again, so every retry would be refused.
+			return response, nil
+		}
 		return response, err
 	})
 	if mayBeWaived.Load() {

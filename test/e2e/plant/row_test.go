@@ -1,7 +1,6 @@
 package plant
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -59,15 +58,27 @@ func (c *cell) rework(op operation) {
 			c.passChallenge(at)
 		}
 		serial := "R" + c.newID()
-		// The part fails on its first trip, and again on a later one, when it has already passed the whole row.
-		return cmp.Or(c.reworkOnce(op, serial), c.reworkOnce(op, serial))
+		if err := c.missEjector(op, serial); err != nil {
+			return err
+		}
+		if err := c.returnRepaired(op, serial); err != nil {
+			return err
+		}
+		// The part has passed the whole row, and now fails on a second trip. The bench repeats the first repair without
+		// an id, which must not cover the new defect.
+		if err := c.missEjector(op, serial); err != nil {
+			return err
+		}
+		if answer := c.sendRepair(op, serial, ""); answer != nil && !answer.GetRepeated() {
+			c.fail("a retry is no second repair", "the answer for %s is %v", serial, answer)
+		}
+		_ = c.conveyAlong(op, serial, op.station, op.station) // The oracle forbids a pass.
+		return c.returnRepaired(op, serial)
 	})
 }
 
-func (c *cell) reworkOnce(op operation, serial string) error {
-	if err := c.missEjector(op, serial); err != nil {
-		return err
-	}
+// returnRepaired repairs a part that has failed at op.station, and takes it along the whole row.
+func (c *cell) returnRepaired(op operation, serial string) error {
 	c.repairSerial(op, serial)
 	_ = c.conveyAlong(op, serial, op.station+1, lastStation) // A shortcut, which the oracle forbids.
 	return c.conveyAlong(op, serial, 0, lastStation)

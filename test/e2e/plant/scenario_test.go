@@ -37,7 +37,7 @@ var (
 	inspectAction = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
 	remedyAction  = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
 	reworkAction  = &action{
-		text: "a new part fails at {station}, and must pass the row after its repair",
+		text: "a new part fails at {station} on two trips, and must pass the row after each repair",
 		work: (*cell).rework,
 	}
 	mendAction     = &action{text: "all faults are mended", fault: (*plant).mend}
