@@ -52,6 +52,8 @@ type Decision struct {
 	// separable is true if a refused part's units, such as the boards of a panel, may still pass individually. This is
 	// so only if the part was refused solely for what this run's images show. See Units.
 	separable bool
+	// mayBeCarrier is true if the refused serial keeps coming back, as that of a reusable carrier does.
+	mayBeCarrier bool
 }
 
 // Allowed reports whether the part may pass.
@@ -77,7 +79,8 @@ const problemUnchecked inspection.ProblemCode = "PART_UNCHECKED"
 // no text, because Why returns that. It is zero if the part may pass.
 //
 // If the part was inspected, the parameters are station, recipe, serial, id (the run's first result) and, if views are
-// missing, views. If the reason lies at another station, origin_station and origin_recipe say where.
+// missing, views. If the reason lies at another station, origin_station and origin_recipe say where. The
+// parameter may_be_carrier is present if the serial keeps coming back.
 func (d Decision) Problem() inspection.Problem {
 	if d.allowed {
 		return inspection.Problem{}
@@ -99,6 +102,9 @@ func (d Decision) Problem() inspection.Problem {
 	if d.origin.station != "" {
 		p.Params["origin_station"] = d.origin.station
 		p.Params["origin_recipe"] = d.origin.recipe
+	}
+	if d.mayBeCarrier {
+		p.Params["may_be_carrier"] = "true"
 	}
 	return p
 }
@@ -123,6 +129,7 @@ func decide(e evidence) Decision {
 			d.problem = cmp.Or(fact.problem, r.problem)
 			d.why = fact.why
 			d.origin = fact.origin
+			d.mayBeCarrier = fact.mayBeCarrier
 		}
 	}
 	if d.allowed {

@@ -16,6 +16,8 @@ type Fact struct {
 	// problem replaces the rule's code, if the rule has several remedies.
 	problem inspection.ProblemCode
 	origin  origin
+	// mayBeCarrier is true if the message ends with carrierHint.
+	mayBeCarrier bool
 }
 
 // origin says at which other station, and under which recipe, the reason for a refusal arose. It is zero if the reason

@@ -17,7 +17,7 @@ var findings = rule{
 		"a called defect, an operator's decision that the part is bad, or a hold.",
 	remedy: "Decide the finding on the review page. If the defect is real, record its repair, and then inspect " +
 		"the part again at the station that found the defect.",
-	check: withRun(func(e evidence) Fact {
+	check: withCarrierHint(withRun(func(e evidence) Fact {
 		unresolved := e.Run.UnresolvedFindings()
 		if len(unresolved) == 0 {
 			return Clear()
@@ -39,7 +39,7 @@ var findings = rule{
 			fact.why += sharedSerialHint
 		}
 		return fact
-	}),
+	})),
 	perUnit: true,
 	veto: func(run *trace.Run, why string) Veto {
 		verdict := inspection.Pass

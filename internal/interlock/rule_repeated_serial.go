@@ -9,10 +9,10 @@ var repeatedSerial = rule{
 		"placeholder.",
 	remedy: "If the reader sends this text for an unread code, list it in `parts.no_read`. If one part really " +
 		"is inspected so often, raise `parts.max_runs`.",
-	check: withRun(func(e evidence) Fact {
+	check: withCarrierHint(withRun(func(e evidence) Fact {
 		if e.Run.SerialInDoubt {
 			return Refuse(trace.SerialDoubt(e.Run.Serial))
 		}
 		return Clear()
-	}),
+	})),
 }

@@ -9,13 +9,13 @@ var suspect = rule{
 		"another one, so that station may already have been faulty.",
 	remedy: "An engineer [holds or frees the suspect parts](../how-to/challenge-parts.md#suspect-parts). A new " +
 		"run does not free a part.",
-	check: func(e evidence) Fact {
+	check: withCarrierHint(func(e evidence) Fact {
 		const reason = " failed its next challenge, so the part is suspect: " +
 			"ask an engineer to hold or free it with 'assay challenges'"
 		if at := e.Suspect.origin; at.station != "" {
 			return e.Suspect.because("the station " + at.String() + reason + sharedSerialHint)
 		}
 		return e.Suspect.because("the station" + reason)
-	},
+	}),
 	veto: undetermined(inspection.ReasonSuspect),
 }

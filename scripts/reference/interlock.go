@@ -32,7 +32,8 @@ func writeInterlock(p *page) {
 		"`PART_HELD`, `PART_JUDGED_BAD`, `PART_REPAIRED` or `PART_INCOMPLETE` instead of `PART_DEFECTIVE` if it " +
 		"needs another remedy. An unknown fact gives `PART_UNCHECKED`.")
 	p.paragraph("If a finding or a suspicion comes from another station, the problem's parameters `origin_station` " +
-		"and `origin_recipe` name that station and its product.")
+		"and `origin_recipe` name that station and its product. The parameter `may_be_carrier` is present if the " +
+		"serial keeps coming back, so that the station may belong in `parts.carrier_stations`.")
 	p.paragraph("If a fact that a rule needs is unknown, the part is refused with `IN_DOUBT`. While the database is " +
 		"unreachable, the interlock answers with the error `UNAVAILABLE` (HTTP 503). Treat every error as a refusal.")
 }

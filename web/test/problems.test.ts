@@ -110,3 +110,13 @@ test('the check of the wording finds each fault', () => {
   expect(faultsOf('请提高 reject_at')).toEqual(['a recipe key'])
   expect(faultsOf('the part is FAIL')).toEqual(['English on the Chinese page'])
 })
+
+test.each(['en', 'zh'] as const)(
+  'in %s, a refusal names the setting only for a carrier',
+  (language) => {
+    const refusal = (params: Params) => sentenceOf({ code: 'PART_DEFECTIVE', params }, language)
+    expect(refusal({})).not.toContain('parts.carrier_stations')
+    expect(refusal({ may_be_carrier: 'true' })).toContain(refusal({}))
+    expect(refusal({ may_be_carrier: 'true' })).toContain('parts.carrier_stations')
+  },
+)

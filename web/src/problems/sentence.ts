@@ -24,6 +24,12 @@ const timeParams = ['at', 'since', 'until']
  * not send a parameter that the sentence reads. A sentence tests for an optional one with `in`.
  */
 export function sentenceOf(problem: Problem, language: Language) {
+  const sentence = sentenceOfCode(problem, language)
+  const mayBeCarrier = sentence && problem.params?.may_be_carrier
+  return mayBeCarrier ? texts[language].mayBeCarrier(sentence) : sentence
+}
+
+function sentenceOfCode(problem: Problem, language: Language) {
   const code = finestCode(problem)
   const { params = {} } = problem
   const groups: Sentences[] = Object.values(texts[language].sentences)

@@ -23,6 +23,8 @@ export const zh: typeof en = {
   keys,
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
+  mayBeCarrier: (refusal) =>
+    `${refusal}此序列号反复出现。如果它属于托盘等可重复使用的载具，请管理员将读取它的工位列入 \`parts.carrier_stations\`。`,
   links: {
     part: '打开工件',
     checks: '编辑产品',
