@@ -272,9 +272,10 @@ type Retention struct {
 	// Days to keep results, parts and their images. A limit requires PostgreSQL (see record.url). 0: for ever.
 	Days int `koanf:"days"`
 	// Days to keep the images of PASS frames. Each recipe decides which of these images are saved in the first place.
-	// 0: until the disk space in images.budget is used up.
+	// The images of a part that waits for review or is on hold stay longer. 0: until the disk space in images.budget is
+	// used up.
 	PassImageDays int `koanf:"pass_image_days"`
-	// Days to keep the images of frames that are not PASS, both on disk and in the S3 bucket. 0: until the disk space
-	// in images.budget is used up.
+	// Days to keep the images of frames that are not PASS, both on disk and in the S3 bucket. The images of a part
+	// that waits for review or is on hold stay longer. 0: until the disk space in images.budget is used up.
 	ImageDays int `koanf:"image_days"`
 }

@@ -64,7 +64,7 @@ func TestIntegrationRetentionRunsOnASharedDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer im.Close()
-	_, err = s.readImages(t.Context(), expired, images.RankPass, 0, 0, 10)
+	_, err = s.readImages(t.Context(), expired, images.RankPass, 0, 0, 10, 0)
 	if err := errors.Join(err, im.Retain(t.Context())); err != nil {
 		t.Error(err)
 	}

@@ -171,9 +171,10 @@ const evictionRank = `(CASE WHEN simulated = 1 THEN 0
 //   - $2: the wall time before which the image must have been received
 //   - $3: the elapsed time by which the image must have been recorded
 //   - $4: the maximum number of rows
-//   - $5: the node's name, which readImages adds
-const expired = `image_state = 'kept' AND ` + evictionRank + ` = $1 AND received < $2
-	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = $5 AND c.elapsed <= $3
+//   - $5: the result number after which the search begins
+//   - $6: the node's name, which readImages adds
+const expired = `image_state = 'kept' AND ` + evictionRank + ` = $1 AND received < $2 AND n > $5
+	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = $6 AND c.elapsed <= $3
 		ORDER BY c.elapsed DESC LIMIT 1)
 	ORDER BY n LIMIT $4`
 
@@ -220,9 +221,10 @@ func (s imageIndex) ExpiredFiles(
 	ctx context.Context,
 	rank images.Rank,
 	before images.Checkpoint,
+	after int64,
 	limit int,
 ) ([]images.File, error) {
-	return s.readImages(ctx, expired, rank, before.Wall.UnixMicro(), before.Elapsed.Microseconds(), limit)
+	return s.readImages(ctx, expired, rank, before.Wall.UnixMicro(), before.Elapsed.Microseconds(), limit, after)
 }
 
 func (s imageIndex) JournalStates(ctx context.Context, changes []images.StateChange) (bool, error) {

@@ -18,7 +18,7 @@ import (
 // give that table the alias b.
 func selectObjects(from string, args ...any) Query[images.Object] {
 	return SelectRows(func(o *images.Object) []Column {
-		return []Column{{"b.id", &o.ID}, {"b.object", &o.Name}}
+		return []Column{{"b.result", &o.Number}, {"b.id", &o.ID}, {"b.object", &o.Name}}
 	}, from, args...)
 }
 
@@ -122,14 +122,24 @@ func (s imageIndex) UploadedObject(ctx context.Context, id inspection.ResultID) 
 	return o.Name, err
 }
 
-func (s imageIndex) ObsoleteObjects(ctx context.Context, before images.Cutoff, limit int) ([]images.Object, error) {
-	const isOld = "bucket_images b WHERE b.result <= $1 AND b.received <= $2 ORDER BY b.result LIMIT $3"
-	old, err := ReadAll(ctx, s.nodePool, selectObjects(isOld, before.Revision, before.Wall, limit))
+func (s imageIndex) ExpiredObjects(
+	ctx context.Context,
+	before images.Cutoff,
+	after int64,
+	limit int,
+) ([]images.Object, error) {
+	const isOld = `bucket_images b WHERE b.result > $1 AND b.result <= $2 AND b.received <= $3
+		ORDER BY b.result LIMIT $4`
+	return ReadAll(ctx, s.nodePool, selectObjects(isOld, after, before.Revision, before.Wall, limit))
+}
+
+func (s imageIndex) OrphanedObjects(ctx context.Context, limit int) ([]images.Object, error) {
+	withoutResult, err := ReadAll(ctx, s.nodePool, selectObjects("bucket_images b WHERE b.result = 0 LIMIT $1", limit))
 	if err != nil {
 		return nil, err
 	}
 	withoutFile, err := s.readQueuedObjects(ctx, "r.image_state IN ('shed', 'lost') LIMIT $1", limit)
-	return slices.Concat(old, withoutFile), err
+	return slices.Concat(withoutResult, withoutFile), err
 }
 
 func (s imageIndex) ForgetObjects(ctx context.Context, objects []images.Object) error {

@@ -158,6 +158,26 @@ func TestListsScanAnIndex(t *testing.T) {
 	}
 }
 
+func TestSparedImagesAreFoundByLookups(t *testing.T) {
+	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.Close() }()
+	plan := explain(t, s, sparedResultsQuery(s.dialect(), []int64{1}).Statement)
+	for _, search := range []string{
+		"r USING INTEGER PRIMARY KEY (rowid=?)",
+		"own USING INTEGER PRIMARY KEY (rowid=?)",
+		"results_serial (serial=? AND received>? AND received<?)",
+		"results_run (run_id=? AND received>? AND received<?)",
+		"parts_standing (serial=?)",
+	} {
+		if !strings.Contains(plan, search) {
+			t.Errorf("got plan\n%swant %s", plan, search)
+		}
+	}
+}
+
 // explain returns SQLite's plan of a statement.
 func explain(t *testing.T, s *Store, st Statement) string {
 	t.Helper()

@@ -126,6 +126,7 @@ type cutoffs struct {
 	periods Retention
 	objects Cutoff
 	results ResultAges
+	round   int64 // round is the age clock's round; see sparedScan.
 }
 
 // publishCutoffs computes the current age limits and stores them in im.cutoffs. Other goroutines use the limits to
@@ -139,7 +140,7 @@ func (im *Store) publishCutoffs(ctx context.Context, now time.Time, periods Rete
 		Rotate: rotate,
 		Drop:   drop,
 		Days:   periods.ResultDays,
-	}})
+	}, im.clock.round()})
 	return errors.Join(objectsErr, rotateErr, dropErr)
 }
 
@@ -150,7 +151,7 @@ func (im *Store) mayDelete(ctx context.Context, periods Retention) bool {
 	return err == nil && current == periods && !im.clockInDoubt.Load()
 }
 
-// expire evicts the images that are older than their retention period.
+// expire evicts the images that are older than their retention period, unless they are spared.
 func (im *Store) expire(ctx context.Context, now time.Time) error {
 	periods, err := im.cfg.Retention(ctx)
 	if err != nil {
@@ -169,28 +170,45 @@ func (im *Store) expire(ctx context.Context, now time.Time) error {
 	if err := im.publishCutoffs(ctx, now, periods); err != nil {
 		return fmt.Errorf("read what is old: %w", err)
 	}
-	for rank := range numRanks {
-		days := periods.Days
-		if rank == RankPass {
-			days = periods.PassDays
-		}
-		if days == 0 || days > int(im.clock.elapsed/oneDay) {
-			continue
-		}
-		age := time.Duration(days) * oneDay
-		before := Checkpoint{Elapsed: im.clock.elapsed - age, Wall: now.Add(-age)}
-		for {
-			rows, err := im.index.ExpiredFiles(ctx, rank, before, evictionBatch)
-			if err != nil {
-				return fmt.Errorf("find images older than %d days: %w", days, err)
-			}
-			if len(rows) == 0 || !im.mayDelete(ctx, periods) {
-				break
-			}
-			if err := im.evict(ctx, rows, causeAge); err != nil {
-				return err
-			}
+	for rank := range RankSpotCheck { // All images of the higher ranks are spared.
+		if err := im.expireRank(ctx, now, periods, rank); err != nil && !errors.Is(err, errPeriodsInDoubt) {
+			return err
 		}
 	}
 	return nil
+}
+
+// errPeriodsInDoubt ends a deletion for which mayDelete has returned false.
+var errPeriodsInDoubt = errors.New("the retention periods or the clock have changed")
+
+func (im *Store) expireRank(ctx context.Context, now time.Time, periods Retention, rank Rank) error {
+	days := periods.Days
+	if rank == RankPass {
+		days = periods.PassDays
+	}
+	if days == 0 || days > int(im.clock.elapsed/oneDay) {
+		return nil
+	}
+	age := time.Duration(days) * oneDay
+	before := Checkpoint{Elapsed: im.clock.elapsed - age, Wall: now.Add(-age)}
+	scan := &im.sparedFiles[rank]
+	round := im.clock.round()
+	evict := func(rows []File) error {
+		if !im.mayDelete(ctx, periods) {
+			return errPeriodsInDoubt
+		}
+		return im.evict(ctx, rows, causeAge)
+	}
+	for {
+		rows, err := im.index.ExpiredFiles(ctx, rank, before, scan.position(round), evictionBatch)
+		if err != nil {
+			return fmt.Errorf("find images older than %d days: %w", days, err)
+		}
+		if len(rows) == 0 {
+			return nil
+		}
+		if err := deleteUnspared(ctx, im.index, scan, round, rows, evict); err != nil {
+			return err
+		}
+	}
 }

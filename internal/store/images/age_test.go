@@ -1,6 +1,7 @@
 package images_test
 
 import (
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -19,7 +20,7 @@ const aDay = 24 * time.Hour
 var trueDate = time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 
 // agingPC is an image store with fake clocks, for testing retention. It contains three images. The FAIL image is
-// retained for 90 days, and the PASS and simulated images for 7 days.
+// decided, and is retained for 90 days, and the PASS and simulated images for 7 days.
 type agingPC struct {
 	t               *testing.T
 	s               *store.Store
@@ -47,8 +48,19 @@ func newAgingPC(t *testing.T, wall time.Time) *agingPC {
 		storetest.WaitUntil(t, "the image is kept",
 			func() bool { return storetest.ImageState(t, pc.s, seq) == inspection.ImageKept })
 	}
+	pc.decide(1, inspection.JudgedBad)
 	pc.run(time.Hour)
 	return pc
+}
+
+func (pc *agingPC) decide(seq uint64, kind inspection.DispositionKind) {
+	pc.t.Helper()
+	id := storetest.Key(seq).ID()
+	seen, err := pc.s.Get(pc.t.Context(), id)
+	noError(pc.t, err)
+	d := inspection.Disposition{ID: fmt.Sprint(seen.Revision), Kind: kind, Operator: "ann", Revision: seen.Revision}
+	_, err = pc.s.Dispose(pc.t.Context(), id, d)
+	noError(pc.t, err)
 }
 
 func (pc *agingPC) now() time.Time { return time.Unix(0, pc.wall.Load()) }

@@ -39,7 +39,8 @@ func (im *Store) runBucketSync(ctx context.Context) {
 // syncBucket performs all pending uploads and deletions, and saves any error for Warnings.
 func (im *Store) syncBucket(ctx context.Context) error {
 	var failed error
-	for _, step := range [...]func(context.Context) (bool, error){im.queueUploads, im.upload, im.deleteObjects} {
+	steps := [...]func(context.Context) (bool, error){im.queueUploads, im.upload, im.deleteOrphans, im.expireObjects}
+	for _, step := range steps {
 		for more := true; more; {
 			var err error
 			if more, err = step(ctx); err != nil {
@@ -98,24 +99,45 @@ func (im *Store) uploadOne(ctx context.Context, o Object) error {
 	return im.index.ConfirmUpload(ctx, o)
 }
 
-// deleteObjects deletes the next batch of expired images from the bucket. It includes other nodes' images, because
-// those nodes may no longer exist.
-func (im *Store) deleteObjects(ctx context.Context) (more bool, err error) {
-	var before Cutoff
-	old := im.cutoffs.Load()
-	if old != nil && !im.clockInDoubt.Load() {
-		before = old.objects
-	}
-	objects, err := im.index.ObsoleteObjects(ctx, before, bucketBatch)
-	if err != nil || len(objects) == 0 || before != (Cutoff{}) && !im.mayDelete(ctx, old.periods) {
+// deleteOrphans deletes the next batch of objects that have lost their result, or their file before the upload.
+func (im *Store) deleteOrphans(ctx context.Context) (more bool, err error) {
+	objects, err := im.index.OrphanedObjects(ctx, bucketBatch)
+	if err != nil || len(objects) == 0 {
 		return false, err
 	}
+	return true, im.deleteObjects(ctx, objects)
+}
+
+// expireObjects deletes the next batch of expired images from the bucket, unless they are spared. It includes other
+// nodes' images, because those nodes may no longer exist.
+func (im *Store) expireObjects(ctx context.Context) (more bool, err error) {
+	old := im.cutoffs.Load()
+	if old == nil || old.objects == (Cutoff{}) || im.clockInDoubt.Load() {
+		return false, nil
+	}
+	objects, err := im.index.ExpiredObjects(ctx, old.objects, im.sparedObjects.position(old.round), bucketBatch)
+	if err != nil || len(objects) == 0 {
+		return false, err
+	}
+	err = deleteUnspared(ctx, im.index, &im.sparedObjects, old.round, objects, func(objects []Object) error {
+		if !im.mayDelete(ctx, old.periods) {
+			return errPeriodsInDoubt
+		}
+		return im.deleteObjects(ctx, objects)
+	})
+	if errors.Is(err, errPeriodsInDoubt) {
+		return false, nil
+	}
+	return true, err
+}
+
+func (im *Store) deleteObjects(ctx context.Context, objects []Object) error {
 	for _, o := range objects {
 		if err := im.bucket.Remove(ctx, o.Name); err != nil {
-			return false, fmt.Errorf("delete %s: %w", o.Name, err)
+			return fmt.Errorf("delete %s: %w", o.Name, err)
 		}
 	}
-	return true, im.index.ForgetObjects(ctx, objects)
+	return im.index.ForgetObjects(ctx, objects)
 }
 
 type memoryFile struct{ *bytes.Reader }

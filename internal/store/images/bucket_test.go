@@ -165,6 +165,11 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 	s3.holds(t, 4)
 	b.run(2 * time.Hour)
 	b.syncBucket()
+	s3.holds(t, 3) // Only the part ESCAPE is decided.
+	b.decide(2, inspection.JudgedBad)
+	b.decide(3, inspection.JudgedBad)
+	b.run(time.Hour)
+	b.syncBucket()
 	s3.holds(t, 0)
 }
 
@@ -187,6 +192,10 @@ func TestBucketOutlivesTheFile(t *testing.T) {
 	n.serves(1, true)
 	n.run(time.Hour)
 	n.run(91 * aDay)
+	n.syncBucket()
+	s3.holds(t, 1) // The defect waits for review.
+	n.decide(1, inspection.JudgedBad)
+	n.run(time.Hour)
 	n.syncBucket()
 	s3.holds(t, 0)
 	if got := storetest.ImageState(t, n.s, 1); got != inspection.ImageEvicted {

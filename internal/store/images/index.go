@@ -48,8 +48,11 @@ type FileIndex interface {
 	// within a rank.
 	EvictableFiles(ctx context.Context, limit int) ([]File, error)
 	// ExpiredFiles returns up to limit images of the given rank that are older than `before`. Both the wall clock and
-	// the node's accumulated running time have to agree that an image is that old.
-	ExpiredFiles(ctx context.Context, rank Rank, before Checkpoint, limit int) ([]File, error)
+	// the node's accumulated running time have to agree that an image is that old. For paging, it returns only those
+	// with File.Number > after.
+	ExpiredFiles(ctx context.Context, rank Rank, before Checkpoint, after int64, limit int) ([]File, error)
+	// SparedResults returns those of the given result numbers whose part waits for review or is on hold.
+	SparedResults(ctx context.Context, numbers []int64) ([]int64, error)
 	// Totals returns the number of results per verdict, and the number and size of images per state.
 	Totals(ctx context.Context) (Totals, error)
 
@@ -158,8 +161,9 @@ const BucketNode = "(bucket)"
 
 // Object is an image in the bucket, or on its way there.
 type Object struct {
-	ID   inspection.ResultID
-	Name string
+	Number int64 // Number is the result's number, or 0 if the result has been deleted.
+	ID     inspection.ResultID
+	Name   string
 }
 
 // UploadQueue lists the images that belong in the bucket.
@@ -176,9 +180,12 @@ type UploadQueue interface {
 	ConfirmUpload(ctx context.Context, o Object) error
 	// UploadedObject returns an image's name in the bucket, or "" if the bucket does not have the image.
 	UploadedObject(ctx context.Context, id inspection.ResultID) (string, error)
-	// ObsoleteObjects returns the objects to delete from the bucket, whichever node uploaded them. These are expired
-	// objects, and unconfirmed uploads whose local file has been deleted.
-	ObsoleteObjects(ctx context.Context, before Cutoff, limit int) ([]Object, error)
+	// ExpiredObjects returns up to limit objects that are older than `before`, whichever node uploaded them. For paging,
+	// it returns only those with Object.Number > after.
+	ExpiredObjects(ctx context.Context, before Cutoff, after int64, limit int) ([]Object, error)
+	// OrphanedObjects returns the objects of deleted results, and the unconfirmed uploads whose local file has been
+	// deleted, whichever node uploaded them.
+	OrphanedObjects(ctx context.Context, limit int) ([]Object, error)
 	// ForgetObjects records that objects were deleted from the bucket.
 	ForgetObjects(ctx context.Context, objects []Object) error
 }

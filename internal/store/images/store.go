@@ -183,6 +183,9 @@ type Store struct {
 	evictedOpen atomic.Pointer[time.Time]
 	// cutoffs contains the current age limits for deletion. It is nil until Retain has computed them.
 	cutoffs atomic.Pointer[cutoffs]
+	// sparedFiles, for each rank, and sparedObjects let the searches for expired images pass over the spared ones.
+	sparedFiles   [numRanks]sparedScan
+	sparedObjects sparedScan
 
 	bucket      *bucket.Bucket // bucket is nil if no object storage is configured.
 	bucketFault atomic.Pointer[string]
