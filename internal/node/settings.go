@@ -55,7 +55,7 @@ func (f *settingsFollower) update(ctx context.Context, s *settings.Service) erro
 // openSettings loads the settings that all nodes share. It must run before anything that records frames, lets parts
 // pass or deletes data.
 func (n *Node) openSettings(ctx context.Context) (err error) {
-	if n.settings, err = settings.Open(ctx, n.plant, n.cfg, n.log); err != nil {
+	if n.settings, err = settings.Open(ctx, n.plant, n.cfg, n.countExpiring, n.log); err != nil {
 		return err
 	}
 	n.followers = []*settingsFollower{
@@ -156,11 +156,16 @@ func (n *Node) retention(ctx context.Context) (images.Retention, error) {
 		return images.Retention{}, err
 	}
 	v := n.settings.Current()
-	return images.Retention{
-		PassDays:   v.Retention.PassImageDays,
-		Days:       v.Retention.ImageDays,
-		ResultDays: v.Retention.Days,
-	}, v.Unreadable[config.SectionRetention]
+	return retentionPeriods(v.Retention), v.Unreadable[config.SectionRetention]
+}
+
+func retentionPeriods(c config.Retention) images.Retention {
+	return images.Retention{PassDays: c.PassImageDays, Days: c.ImageDays, ResultDays: c.Days}
+}
+
+// countExpiring implements settings.ExpiryCounter.
+func (n *Node) countExpiring(ctx context.Context, c config.Retention) (results, files int64, err error) {
+	return n.store.CountExpiring(ctx, retentionPeriods(c))
 }
 
 // settingsWarnings returns warnings about the settings, which include each station that unlistedProblem objects to.

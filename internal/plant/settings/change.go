@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
@@ -19,7 +18,8 @@ const maxText = 256 << 10
 // The error wraps:
 //   - ErrInvalid, if a text is invalid
 //   - ErrStale, if a text is not based on the active revision
-//   - ErrRefused, if a text shortens a retention period and req.DeleteHistory is not set
+//   - ErrRefused, if a text shortens a retention period and req.DeleteHistory is not set. The error says how many
+//     results and images the change would delete.
 func (s *Service) Apply(
 	ctx context.Context,
 	req inspection.SettingsRequest,
@@ -43,7 +43,7 @@ func (s *Service) submit(
 	}
 	var changes []inspection.ConfigChange
 	for i, text := range texts {
-		c, err := s.check(req, text)
+		c, err := s.check(ctx, req, text)
 		sameName := func(o inspection.ConfigChange) bool { return o.Name == c.Name }
 		if err == nil && slices.ContainsFunc(changes, sameName) {
 			err = fmt.Errorf("%w: section %s is given twice: leave one out", inspection.ErrInvalid, c.Name)
@@ -64,7 +64,11 @@ func (s *Service) submit(
 	return active, added, nil
 }
 
-func (s *Service) check(req inspection.SettingsRequest, text inspection.SettingsText) (inspection.ConfigChange, error) {
+func (s *Service) check(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	text inspection.SettingsText,
+) (inspection.ConfigChange, error) {
 	if len(text.YAML) > maxText {
 		return inspection.ConfigChange{}, fmt.Errorf("%w: the section has %d bytes: at most %d are allowed",
 			inspection.ErrInvalid, len(text.YAML), maxText)
@@ -84,45 +88,14 @@ func (s *Service) check(req inspection.SettingsRequest, text inspection.Settings
 	if err := c.CheckBase(active); err != nil || section != config.SectionRetention {
 		return c, err
 	}
-	cuts := shortened(s.Current().Retention, plant.Retention)
+	was := s.Current().Retention
+	cuts := shortened(was, plant.Retention)
 	c.Override = cuts != ""
 	c.Detail = cuts
 	if cuts != "" && !req.DeleteHistory {
-		return c, fmt.Errorf("%w: %s. Older records are then deleted within minutes, and no rollback brings them "+
-			"back: if you mean that, add --delete-history (delete_history in the API)", inspection.ErrRefused, cuts)
+		return c, s.refuseShorterRetention(ctx, was, plant.Retention)
 	}
 	return c, nil
-}
-
-// periodChange is the old and the new value of one retention period, in days. 0 means no limit.
-type periodChange struct {
-	key     string
-	was, is int
-}
-
-func (p periodChange) shortens() bool { return p.is != 0 && (p.was == 0 || p.is < p.was) }
-
-func periodChanges(was, is config.Retention) []periodChange {
-	return []periodChange{
-		{"days", was.Days, is.Days},
-		{"pass_image_days", was.PassImageDays, is.PassImageDays},
-		{"image_days", was.ImageDays, is.ImageDays},
-	}
-}
-
-// shortened describes the retention periods that a change shortens, or returns "" if there are none.
-func shortened(was, is config.Retention) string {
-	var cuts []string
-	for _, p := range periodChanges(was, is) {
-		switch {
-		case !p.shortens():
-		case p.was == 0:
-			cuts = append(cuts, fmt.Sprintf("retention.%s goes from no limit to %d", p.key, p.is))
-		default:
-			cuts = append(cuts, fmt.Sprintf("retention.%s goes from %d to %d", p.key, p.was, p.is))
-		}
-	}
-	return strings.Join(cuts, ", and ")
 }
 
 // Rollback restores a settings section to revision number `to`. If `to` is 0, it undoes the latest change, unless that

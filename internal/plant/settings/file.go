@@ -140,7 +140,8 @@ func (s *Service) submitFile(ctx context.Context) {
 		status, err := s.submitSection(ctx, section)
 		unconfirmed, isUnconfirmed := errors.AsType[*unconfirmedRetention](err)
 		if isUnconfirmed {
-			warnings = append(warnings, unconfirmed.problem(where))
+			deleted := s.countDeletion(ctx, unconfirmed.active, unconfirmed.wanted, fileCountTime)
+			warnings = append(warnings, unconfirmed.problem(where, deleted))
 			err = s.submitLongerPeriods(ctx, unconfirmed)
 		}
 		switch {

@@ -17,7 +17,7 @@ type unconfirmedRetention struct {
 func (e *unconfirmedRetention) Error() string { return shortened(e.active, e.wanted) }
 
 // problem returns the warning that names the confirming command. The argument `where` names the edited section.
-func (e *unconfirmedRetention) problem(where string) inspection.Problem {
+func (e *unconfirmedRetention) problem(where string, deleted deletion) inspection.Problem {
 	command := "assay settings set"
 	for _, p := range periodChanges(e.active, e.wanted) {
 		if p.shortens() {
@@ -25,10 +25,14 @@ func (e *unconfirmedRetention) problem(where string) inspection.Problem {
 		}
 	}
 	command += ` --delete-history --reason "shorter retention"`
-	return inspection.Problemf("RETENTION_UNCONFIRMED",
-		"%s would delete history for good (%v), so the node keeps the longer retention: "+
-			"undo the edit, or confirm it with '%s'", where, e, command).
+	p := inspection.Problemf("RETENTION_UNCONFIRMED",
+		"%s would delete %v for good (%v), so the node keeps the longer retention: "+
+			"undo the edit, or confirm it with '%s'", where, deleted, e, command).
 		With("command", command)
+	if deleted.isCounted {
+		p = p.With("results", deleted.results).With("images", deleted.images)
+	}
+	return p
 }
 
 // checkRetention returns an *unconfirmedRetention if the node's configuration has a shorter period than the plant.

@@ -37,6 +37,8 @@ type Service struct {
 	log    *slog.Logger
 	file   nodeFile
 
+	countExpiring ExpiryCounter
+
 	reading sync.Mutex // reading is locked while a new snapshot is built and stored in `values`.
 	values  atomic.Pointer[Values]
 }
@@ -44,12 +46,20 @@ type Service struct {
 // Open returns the settings service, after storing the settings in cfg as revisions. On an empty database, it stores
 // every section, with defaults for unset values. On later starts, it stores only the sections that have been edited
 // (see revisions.Log.SubmitFile).
-func Open(ctx context.Context, plant *revisions.Log, cfg config.Config, log *slog.Logger) (*Service, error) {
+func Open(
+	ctx context.Context,
+	plant *revisions.Log,
+	cfg config.Config,
+	countExpiring ExpiryCounter,
+	log *slog.Logger,
+) (*Service, error) {
 	s := &Service{
 		plant:  plant,
 		shared: cfg.Record.URL != "",
 		log:    log,
 		file:   nodeFile{node: cfg.Name(), started: cfg.Source, cfg: cfg},
+
+		countExpiring: countExpiring,
 	}
 	if err := s.seed(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("store the plant's first settings: %w", err)

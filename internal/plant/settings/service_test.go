@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -41,6 +42,8 @@ type testNode struct {
 	t   *testing.T
 	db  *store.Store
 	dir string
+	// countErr is the error of countExpiring.
+	countErr error
 }
 
 func startNode(t *testing.T, db *store.Store, yaml string) *testNode {
@@ -63,8 +66,13 @@ func (n *testNode) openLog() *revisions.Log {
 func (n *testNode) start(log *revisions.Log) {
 	cfg, err := config.LoadToRun(n.path(), nil, []string{"record.url=postgres://assay@localhost/assay"})
 	must(n.t, err)
-	n.Service, err = Open(n.t.Context(), log, cfg, quiet)
+	n.Service, err = Open(n.t.Context(), log, cfg, n.countExpiring, quiet)
 	must(n.t, err)
+}
+
+// countExpiring pretends that each period, unless it is 0, selects as many results or images as it has days.
+func (n *testNode) countExpiring(_ context.Context, periods config.Retention) (results, images int64, err error) {
+	return int64(periods.Days), int64(periods.PassImageDays + periods.ImageDays), n.countErr
 }
 
 func (n *testNode) tick() {

@@ -1,6 +1,7 @@
 package images_test
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -86,6 +87,30 @@ func testSparedImages(t *testing.T, db postgres.Config) {
 	n.wantKept(5, 6, 7, 8)
 	if warnings := n.im.Warnings(); len(warnings) > 0 {
 		t.Errorf("got the warnings %v, want none", warnings)
+	}
+}
+
+func TestCountExpiring(t *testing.T) { testCountExpiring(t, postgres.Config{}) }
+
+func TestIntegrationCountExpiring(t *testing.T) { testCountExpiring(t, pgtest.Database(t)) }
+
+func testCountExpiring(t *testing.T, db postgres.Config) {
+	n := newAgingNode(t, db, "a", images.Config{})
+	n.keepWaitingParts()
+	n.decide(1, inspection.JudgedBad)
+	n.run(10 * aDay)
+	for periods, want := range map[images.Retention][2]int64{
+		{}:                                       {0, 0},
+		{PassDays: 11, Days: 11, ResultDays: 11}: {0, 0},
+		{Days: math.MaxInt}:                      {0, 0},
+		{PassDays: 9}:                            {0, 5}, // the images 2, 3, 9, 10 and 11
+		{Days: 9}:                                {0, 1},
+		{PassDays: 9, ResultDays: 9}:             {11, 11}, // No image outlasts its result.
+	} {
+		results, files, err := n.s.CountExpiring(t.Context(), periods)
+		if got := [2]int64{results, files}; err != nil || got != want {
+			t.Errorf("%+v: got %v results and images (%v), want %v", periods, got, err, want)
+		}
 	}
 }
 

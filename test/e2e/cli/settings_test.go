@@ -43,7 +43,7 @@ func TestTheNamedCommandConfirmsAShorterRetention(t *testing.T) {
 	set := func(status int, args ...string) string {
 		return settingsCommand(n, status, append([]string{"set", "--reason", "shorter retention"}, args...)...)
 	}
-	testutil.WantText(t, set(1, "retention.image_days=9"), "from 90 to 9", "--delete-history")
+	testutil.WantText(t, set(1, "retention.image_days=9"), "from 90 to 9", "0 results and 0 images", "--delete-history")
 	testutil.WantText(t, set(1, "retention.image_day=9"), "image_days")
 	testutil.WantText(t, set(2, "retention.image_days"), "SECTION.KEY=VALUE")
 	testutil.WantText(t, set(2, "retention.image_days=9", "parts.max_runs=3"), "one section at a time")

@@ -53,7 +53,7 @@ export const warnings: typeof en = {
   SETTINGS_EDIT_UNUSED: (p) =>
     `全厂已有其他设置，因此未使用配置文件中的 \`${p.section}\` 部分。请删除或更新该部分。`,
   RETENTION_UNCONFIRMED: (p) =>
-    `节点的配置文件会永久删除历史数据，因此节点仍按原来的期限保存结果和图像。请撤销该修改，或由管理员用 \`${p.command}\` 确认。`,
+    `节点的配置文件会永久删除${'results' in p ? `约 ${p.results} 条结果和 ${p.images} 张图像` : '历史数据'}，因此节点仍按原来的期限保存结果和图像。请撤销该修改，或由管理员用 \`${p.command}\` 确认。`,
   TIME_ZONE_MISSING:
     '全厂未设置时区，换用其他电脑后，打印日期和班次可能改变。请在配置文件中设置 `stats.time_zone`。',
   CONFIGURATION_COPY_INCOMPLETE: '节点未能保存全厂配置的本地副本。请检查其磁盘。',
