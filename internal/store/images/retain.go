@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -92,8 +91,8 @@ func (im *Store) freeSpace(ctx context.Context) error {
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
 			sum += rows[enough].Size
 		}
-		awaitsReview := func(r File) bool { return r.Rank >= RankSpotCheck }
-		if slices.ContainsFunc(rows[:enough], awaitsReview) {
+		// A failed query must not keep the disk full, so it only raises the warning.
+		if spared, err := sparedAmong(ctx, im.index, rows[:enough]); len(spared) > 0 || err != nil {
 			im.evictedOpen.Store(new(time.Now()))
 		}
 		if err := im.evict(ctx, rows[:enough], cause); err != nil {

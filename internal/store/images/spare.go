@@ -32,9 +32,25 @@ func (s *sparedScan) position(round int64) int64 {
 	return s.last
 }
 
-// deleteUnspared calls `remove` with those of the expired images that are not spared, if there are any. If that succeeds,
-// the search goes on behind the spared ones.
-func deleteUnspared[Image interface{ resultNumber() int64 }](
+// storedImage is a File or an Object.
+type storedImage interface{ resultNumber() int64 }
+
+func (f File) resultNumber() int64 { return f.Number }
+
+func (o Object) resultNumber() int64 { return o.Number }
+
+// sparedAmong returns the result numbers of those of the images that are spared.
+func sparedAmong[Image storedImage](ctx context.Context, index FileIndex, images []Image) ([]int64, error) {
+	numbers := make([]int64, len(images))
+	for i, one := range images {
+		numbers[i] = one.resultNumber()
+	}
+	return index.SparedResults(ctx, numbers)
+}
+
+// deleteUnspared calls `remove` with those of the expired images that are not spared, if there are any. If that
+// succeeds, the search goes on behind the spared ones.
+func deleteUnspared[Image storedImage](
 	ctx context.Context,
 	index FileIndex,
 	scan *sparedScan,
@@ -42,15 +58,11 @@ func deleteUnspared[Image interface{ resultNumber() int64 }](
 	expired []Image,
 	remove func([]Image) error,
 ) error {
-	numbers := make([]int64, len(expired))
-	for i, image := range expired {
-		numbers[i] = image.resultNumber()
-	}
-	spared, err := index.SparedResults(ctx, numbers)
+	spared, err := sparedAmong(ctx, index, expired)
 	if err != nil {
 		return err
 	}
-	expired = slices.DeleteFunc(expired, func(image Image) bool { return slices.Contains(spared, image.resultNumber()) })
+	expired = slices.DeleteFunc(expired, func(one Image) bool { return slices.Contains(spared, one.resultNumber()) })
 	if len(expired) > 0 {
 		err = remove(expired)
 	}
@@ -62,7 +74,3 @@ func deleteUnspared[Image interface{ resultNumber() int64 }](
 	}
 	return err
 }
-
-func (f File) resultNumber() int64 { return f.Number }
-
-func (o Object) resultNumber() int64 { return o.Number }

@@ -90,6 +90,24 @@ func testSparedImages(t *testing.T, db postgres.Config) {
 	}
 }
 
+func TestLackOfSpaceTakesASparedImageWithAWarning(t *testing.T) {
+	n := newAgingNode(t, postgres.Config{}, "a", images.Config{Budget: 2500})
+	n.keep(1, "GOOD", inspection.Pass)
+	n.keep(2, "WAITS", inspection.Fail)
+	n.keep(3, "WAITS", inspection.Pass)
+	n.run(0)
+	n.wantKept(2, 3)
+	if warnings := n.im.Warnings(); len(warnings) > 0 {
+		t.Errorf("after the image of a good part: got the warnings %v, want none", warnings)
+	}
+	n.keep(4, "LATER", inspection.Fail)
+	n.run(0)
+	n.wantKept(2, 4)
+	if warnings := n.im.Warnings(); len(warnings) != 1 || warnings[0].Code != "OPEN_IMAGES_EVICTED" {
+		t.Errorf("after the good view of a waiting part: got the warnings %v, want OPEN_IMAGES_EVICTED", warnings)
+	}
+}
+
 func TestCountExpiring(t *testing.T) { testCountExpiring(t, postgres.Config{}) }
 
 func TestIntegrationCountExpiring(t *testing.T) { testCountExpiring(t, pgtest.Database(t)) }

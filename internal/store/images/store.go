@@ -179,7 +179,7 @@ type Store struct {
 	canEvict atomic.Bool // canEvict is true if space can still be freed by deleting old images.
 
 	clockInDoubt atomic.Bool
-	// evictedOpen is when the store last had to free space by deleting an image that was still awaiting review.
+	// evictedOpen is when the store last had to free space by deleting a spared image.
 	evictedOpen atomic.Pointer[time.Time]
 	// cutoffs contains the current age limits for deletion. It is nil until Retain has computed them.
 	cutoffs atomic.Pointer[cutoffs]
