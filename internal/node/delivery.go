@@ -8,6 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
@@ -39,6 +40,13 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 
 func (n *Node) destinations(ctx context.Context, settings config.Delivery) []destination.Destination {
 	return settings.Destinations(func(id string) (string, error) { return n.webhookSecrets.Find(ctx, id) })
+}
+
+func (n *Node) deleteRemovedSecrets(ctx context.Context, _ *settings.Values) error {
+	if err := n.plant.Sync(ctx); err != nil {
+		return err
+	}
+	return n.webhookSecrets.DeleteRemoved(ctx, n.plant.History(inspection.RevisionSettings, config.SectionDelivery))
 }
 
 func (n *Node) webhookFeature() api.Feature {

@@ -72,6 +72,9 @@ func (n *Node) openSettings(ctx context.Context) (err error) {
 	for _, f := range n.followers {
 		f.revision = v.Revisions[f.section]
 	}
+	// This follower does run at the start, because the node may have stopped before it had deleted a secret.
+	n.followers = append(n.followers,
+		&settingsFollower{section: config.SectionDelivery, configure: n.deleteRemovedSecrets})
 	return n.configureStore(ctx, v)
 }
 

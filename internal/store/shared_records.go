@@ -35,14 +35,7 @@ func (s *Store) SaveSharedRecords(
 			if len(existing) > 0 && (!r.Supersedes(existing[0]) || r.Audit != nil && r.Count == existing[0].Count) {
 				continue
 			}
-
-			err = t.Upsert("shared_records", []Column{{"kind", r.Kind}, {"name", r.Name}}, []Column{
-				{"version", r.Count},
-				{"author", r.By},
-				{"at", r.At.UnixMicro()},
-				{"body", r.Body},
-			})
-			if err != nil {
+			if err := t.upsertSharedRecord(r); err != nil {
 				return fmt.Errorf("%s %s: %w", r.Kind, r.Name, err)
 			}
 			if r.Audit != nil {
@@ -59,6 +52,15 @@ func (s *Store) SaveSharedRecords(
 		return nil, fmt.Errorf("store: save shared records: %w", err)
 	}
 	return saved, nil
+}
+
+func (t *Tx) upsertSharedRecord(r inspection.SharedRecord) error {
+	return t.Upsert("shared_records", []Column{{"kind", r.Kind}, {"name", r.Name}}, []Column{
+		{"version", r.Count},
+		{"author", r.By},
+		{"at", r.At.UnixMicro()},
+		{"body", r.Body},
+	})
 }
 
 func selectSharedRecords(where string, args ...any) Query[inspection.SharedRecord] {

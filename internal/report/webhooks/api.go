@@ -55,6 +55,8 @@ func (s handlers) AddWebhook(ctx context.Context, r *assayv1.AddWebhookRequest) 
 	}
 	delivery.Webhooks = append(slices.Clone(delivery.Webhooks), hook)
 	if err := s.save(ctx, request, delivery, revision); err != nil {
+		// If this fails too, the secret that stays behind is harmless, because no receiver has got it.
+		_ = s.Secrets.delete(ctx, hook.SecretID, request.Author)
 		return nil, err
 	}
 	return resp, nil

@@ -1,11 +1,13 @@
 package webhooks
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +18,8 @@ const (
 	// secretKind marks a SharedRecord that contains one signing secret. Its name is the secret's ID.
 	secretKind  = "webhook secret"
 	secretBytes = 32
+	// deletedBody is the body of a secret's record once the secret is deleted.
+	deletedBody = "null"
 	readTimeout = 5 * time.Second
 )
 
@@ -23,11 +27,12 @@ const (
 type Records interface {
 	SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error)
 	SaveSharedRecords(ctx context.Context, records ...inspection.SharedRecord) ([]inspection.SharedRecord, error)
+	EraseSharedRecord(ctx context.Context, tombstone inspection.SharedRecord) error
 }
 
 // Secrets keeps the signing secrets that the node has generated. They are stored apart from the settings, whose
-// revisions appear in the audit log. A secret never changes and is never deleted, so that a rollback of the settings
-// finds it again. Secrets is safe for concurrent use.
+// revisions appear in the audit log. A secret never changes, and is deleted with its webhook. Secrets is safe for
+// concurrent use.
 type Secrets struct {
 	records Records
 	byID    sync.Map // byID caches each secret that was read, as a string.
@@ -66,11 +71,51 @@ func (s *Secrets) Find(ctx context.Context, id string) (string, error) {
 	}
 	for _, r := range records {
 		var secret string
-		if r.Kind == secretKind && r.Name == id && json.Unmarshal(r.Body, &secret) == nil {
+		if r.Kind == secretKind && r.Name == id && !isDeleted(r) && json.Unmarshal(r.Body, &secret) == nil {
 			s.byID.Store(id, secret)
 			return secret, nil
 		}
 	}
-	return "", fmt.Errorf("%w: the database has no such secret: remove the webhook, and add it again",
-		inspection.ErrNotFound)
+	return "", fmt.Errorf("%w: the database has no such secret, because it deletes that of a removed webhook: "+
+		"remove the webhook, and add it again", inspection.ErrNotFound)
 }
+
+// DeleteRemoved deletes the secret of each webhook that was removed, in whichever way the settings were changed. The
+// argument has all revisions of the section `delivery`, the oldest first.
+//
+// A secret that no revision names yet is kept, because another node may be adding its webhook at this moment.
+func (s *Secrets) DeleteRemoved(ctx context.Context, history []inspection.ConfigRevision) error {
+	records, err := s.records.SharedRecords(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range records {
+		if r.Kind != secretKind {
+			continue
+		}
+		// An ID is random, so searching the text is exact. It also works on a revision that this node cannot parse.
+		namesSecret := func(rev inspection.ConfigRevision) bool { return bytes.Contains(rev.Body, []byte(r.Name)) }
+		switch {
+		case isDeleted(r): // Another node may have deleted it.
+			s.byID.Delete(r.Name)
+		case slices.ContainsFunc(history, namesSecret) && !namesSecret(history[len(history)-1]):
+			if err := s.delete(ctx, r.Name, history[len(history)-1].Author); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Secrets) delete(ctx context.Context, id, by string) error {
+	at := time.Now().UTC().Truncate(time.Microsecond)
+	tombstone := inspection.SharedRecord{Kind: secretKind, Name: id, Count: 2, By: by, At: at}
+	tombstone.Body = []byte(deletedBody)
+	if err := s.records.EraseSharedRecord(ctx, tombstone); err != nil {
+		return fmt.Errorf("delete a webhook's secret: %w", err)
+	}
+	s.byID.Delete(id)
+	return nil
+}
+
+func isDeleted(r inspection.SharedRecord) bool { return string(r.Body) == deletedBody }

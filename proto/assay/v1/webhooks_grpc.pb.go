@@ -33,7 +33,8 @@ type WebhookServiceClient interface {
 	// Adds a webhook that receives the parts from now on, and returns its new signing secret. No call shows the secret
 	// again. Returns ALREADY_EXISTS if a consumer has the name.
 	AddWebhook(ctx context.Context, in *AddWebhookRequest, opts ...grpc.CallOption) (*AddWebhookResponse, error)
-	// Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+	// Removes a webhook, and deletes the secret that the node has generated for it. The parts that it has not received
+	// yet are not sent. Returns NOT_FOUND for an unknown name.
 	RemoveWebhook(ctx context.Context, in *RemoveWebhookRequest, opts ...grpc.CallOption) (*RemoveWebhookResponse, error)
 }
 
@@ -75,7 +76,8 @@ type WebhookServiceServer interface {
 	// Adds a webhook that receives the parts from now on, and returns its new signing secret. No call shows the secret
 	// again. Returns ALREADY_EXISTS if a consumer has the name.
 	AddWebhook(context.Context, *AddWebhookRequest) (*AddWebhookResponse, error)
-	// Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+	// Removes a webhook, and deletes the secret that the node has generated for it. The parts that it has not received
+	// yet are not sent. Returns NOT_FOUND for an unknown name.
 	RemoveWebhook(context.Context, *RemoveWebhookRequest) (*RemoveWebhookResponse, error)
 	mustEmbedUnimplementedWebhookServiceServer()
 }
