@@ -75,6 +75,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 	beltTeaching := n.newBeltTeaching(learner, sets)
 	gateModels := gateModels{n.models.Repository(), beltTeaching, variantRunner{n.engine, n}}
 	n.catalog.SetGate(release.New(sets, replays, n.bindings, trials, n.camerasRunning, learner, gateModels))
+	n.catalog.SetRollbackCheck(rollback.Checker{TestSets: sets, Judge: replays.JudgeItems, Log: n.log}.Check)
 	n.catalog.SetRejectNotes(learner.RejectNotes)
 	n.jobs.containments = containment.New(n.store, replays, n.plant, n.log)
 

@@ -306,6 +306,14 @@ test('commutators are taught, tested, improved, run and learned', async ({
     await review.button('Roll back').click()
     await review.dialog.getByLabel('Reason').fill('Back to my own model')
     await page.keyboard.press('Enter')
+    // A slow machine cannot try all confirmed defects in five seconds, and the node then asks for a consent.
+    const consent = review.dialog.getByLabel('I accept that')
+    const rolledBack = page.getByRole('row', { name: /^Version 4 Active/ })
+    await expect(consent.or(rolledBack)).toBeVisible(long)
+    if (await consent.isVisible()) {
+      await consent.check()
+      await page.keyboard.press('Enter')
+    }
     await expect(
       page.getByRole('table', { name: 'Released versions' }).locator('tbody tr'),
     ).toHaveText([

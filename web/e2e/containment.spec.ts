@@ -93,7 +93,7 @@ test('the alarm of a rollback leads to a containment, which refuses a mistyped s
   await expect
     .poll(() => node.cli(['collection', 'list']))
     .toMatch(new RegExp(`${recipe}\\s.*[1-9]`))
-  await node.cli(['recipes', 'restore', recipe, '--reason=false calls'])
+  await node.cli(['recipes', 'restore', recipe, '--override', '--reason=false calls'])
   await expect(page.locator('.alarm-bar')).toContainText('passes confirmed defects: 1')
   // Under their old serials, the boards would be duplicates, and no part would follow the rollback.
   const laterBoards = readBoards(node).map((board) => ({ ...board, serial: `${board.serial}-2` }))

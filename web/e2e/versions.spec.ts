@@ -71,6 +71,36 @@ async function confirm(review: ReviewPage, button: string, reason?: string) {
   await expect(review.dialog).toBeHidden()
 }
 
+test('a rollback that would pass a confirmed defect needs a consent', async ({ node, review }) => {
+  const blind = (yaml: string) => yaml.replace(/(review|reject)_at: [\d.]+/g, '$1_at: 1')
+  const strict = (yaml: string) => yaml.replace(/(review|reject)_at: 1\b/g, '$1_at: 0.49')
+  await edit(node, blind, '--override', '--reason=Fewer false calls')
+  await edit(node, strict, '--reason=Defects escaped')
+  const { file, reference } = readBoards(node).find((board) => board.defects.length > 0)!
+  mkdirSync(node.path('later', 'defect'), { recursive: true })
+  // A byte after the JPEG's end makes it a new image.
+  writeFileSync(
+    node.path('later/defect/late.jpg'),
+    Buffer.concat([readFileSync(file), Buffer.of(0)]),
+  )
+  await node.cli(['collection', 'add', recipe, 'later', `--reference=${reference}`])
+
+  await openAs(review, node, 'ann', `products/${recipe}/revisions`)
+  await review.button('Roll back').click()
+  await review.dialog.getByLabel('Reason').fill('Too many false calls')
+  const rollBack = review.dialog.getByRole('button', { name: 'Roll back', exact: true })
+  await rollBack.click()
+  await expect(review.dialog.getByRole('alert')).toContainText(
+    /would pass 1 confirmed defect.*late/,
+  )
+  await auditConsole(review, 'versions-rollback-consent', { quick: true })
+  await rollBack.click()
+  await expectActive(review, node, 0.49, 3)
+  await review.dialog.getByLabel('I accept that').check()
+  await confirm(review, 'Roll back')
+  await expectActive(review, node, 1, 4)
+})
+
 test('a blind draft is replayed, overridden, rolled back and contained', async ({
   node,
   page,

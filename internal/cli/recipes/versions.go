@@ -75,9 +75,11 @@ func restoreCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore RECIPE",
 		Short: "Go back to the recipe and the models of an earlier release",
-		Long: "Undo a product's latest release, which takes effect at once. The node then replays the confirmed\n" +
-			"defects, and raises an alarm if one passes. This also brings a retired recipe back. If somebody has\n" +
-			"gone back already, nothing changes.\n\n" +
+		Long: "Undo a product's latest release. This also brings a retired recipe back. If somebody has gone back\n" +
+			"already, nothing changes.\n\n" +
+			"The node first tries the defects that were confirmed since, for at most five seconds. If one would\n" +
+			"pass or stays untried, the command says so, and changes nothing without --override. Afterwards the\n" +
+			"node replays all confirmed defects, and raises an alarm if one passes.\n\n" +
 			"With --to, restore a release from 'assay recipes versions'. Going back by more than one release passes\n" +
 			"the gate like any other change.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes restore cups --reason \"the new model flags the new lot\"\n" +

@@ -69,6 +69,8 @@ type Catalog struct {
 	versions    *Versions // versions is set by NewVersions. If it is nil, model versions never change.
 	// gate tests each recipe or model change before it goes into production. If gate is nil, every change is allowed.
 	gate Gate
+	// rollbackCheck tries the rollbacks that skip the gate. It may be nil.
+	rollbackCheck RollbackCheck
 	// rejectNotes says what a change of a taught model does to the verdict FAIL. It may be nil.
 	rejectNotes func(draft.Effect) []inspection.Problem
 	// releaseConditions is the cache for conditionsOf. It maps a recipe revision's digest to its *releaseConditions.

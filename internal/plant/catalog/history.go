@@ -99,8 +99,8 @@ func groupByRelease(changes []inspection.ConfigRevision) (groups [][]inspection.
 }
 
 // RestoreRelease makes the recipe and the model versions of release number `to` active again. The argument `base` must
-// be the number of the latest release. Undoing only that release is a rollback, which needs no test (ADR 0074). It
-// returns the same as Release.
+// be the number of the latest release. Undoing only that release is a rollback, which passes the RollbackCheck instead
+// of the gate (ADR 0074). It returns the same as Release.
 func (c *Catalog) RestoreRelease(
 	ctx context.Context,
 	name string,

@@ -42,6 +42,8 @@ type releaseAttempt struct {
 	subject string
 	// undoes is nil unless a rollback undoes just the latest release.
 	undoes *undoneRelease
+	// objection is what the RollbackCheck has found, and what the request overrides. It is zero if there is nothing.
+	objection inspection.Problem
 	// waits, if not nil, is called when the release is about to block for a long time. That happens before the draft is
 	// tested on stored images, and again after the release is committed.
 	waits func()
@@ -138,6 +140,12 @@ func (c *Catalog) release(ctx context.Context, r releaseAttempt) (_ []inspection
 	}
 	// Consult the gate before asking the other nodes to preload, so that they waste no work on a blocked draft.
 	if _, err := c.consult(ctx, &r, effects); err != nil {
+		return nil, err
+	}
+	// This check comes after the gate, so that the consent to its objection lifts none that the person has not seen.
+	unload, err := c.checkRollback(ctx, &r, effects)
+	defer unload()
+	if err != nil {
 		return nil, err
 	}
 	for _, entry := range entries {
@@ -262,12 +270,11 @@ func (c *Catalog) prepareDraft(
 }
 
 // toCheck returns the recipe changes that the release gate must check. A recipe needs no check if it is unchanged, or
-// if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, because
-// the reason for that rollback may have been an escape, but it is exempt from the recipe's ReleaseRule.
+// if a rollback only returns it to its previous state. Undoing a rollback is checked against the known defects, but it
+// is exempt from the recipe's ReleaseRule.
 func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect, pre preflight) (checked []draft.Effect) {
 	for _, e := range effects {
-		returns := c.restores(r, e)
-		if returns {
+		if c.restores(r, e) {
 			e.Rule = nil
 			e.Drops = nil
 		}
@@ -279,7 +286,7 @@ func (c *Catalog) toCheck(r *releaseAttempt, effects []draft.Effect, pre preflig
 		}
 		e.Needed = r.rollback || r.Unattended && e.Active.Recipe == nil
 		e.BlindModels = pre.blind[e.Draft.Recipe.Name]
-		if !e.Draft.Same(e.Active) && (!returns || r.undoes.Rollback) {
+		if !e.Draft.Same(e.Active) && !c.skipsGate(r, e) {
 			checked = append(checked, e)
 		}
 	}
@@ -415,6 +422,9 @@ func (c *Catalog) commit(
 	for _, gap := range result.Unchecked {
 		c.log.Warn("a change is not checked on all confirmed defects", "draft", r.draft.ID, "reason", gap.Text)
 	}
+	if !r.objection.IsZero() {
+		result.Objections = append(result.Objections, draft.Objection{Problem: r.objection})
+	}
 	for i := range changes {
 		changes[i].Draft = r.draft.ID
 		changes[i].Rollback = r.rollback
@@ -432,10 +442,12 @@ func (c *Catalog) commit(
 	}), err
 }
 
-// deliverNotes tells the requester and the gate which notes a committed release has recorded.
+// deliverNotes tells the requester and the gate which notes a committed release has recorded. The requester also learns
+// what a rollback may pass, because a request with an override was not refused first.
 func (c *Catalog) deliverNotes(ctx context.Context, r *releaseAttempt, result draft.GateResult) {
 	if r.OnNotes != nil {
-		r.OnNotes(result.Notes)
+		notes := append(slices.Clone(result.Notes), r.objection)
+		r.OnNotes(slices.DeleteFunc(notes, inspection.Problem.IsZero))
 	}
 	if c.gate == nil {
 		return

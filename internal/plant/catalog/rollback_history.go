@@ -33,13 +33,11 @@ func (c *Catalog) Rollbacks(after time.Time) (all []Rollback) {
 			continue
 		}
 		latest := releases[len(releases)-1]
-		first := slices.IndexFunc(releases, func(r draft.Release) bool {
-			return r.Recipe.Digest == latest.Recipe.Digest && slices.Equal(r.Models, latest.Models)
-		})
-		r := Rollback{Change: latest.Change, FirstReleased: releases[first].Change.At}
+		r := Rollback{Change: latest.Change}
 		if r.Effect.Draft = c.resolveRelease(latest); r.Effect.Draft.Model == (inspection.ModelRef{}) {
 			continue // A recipe without its model passes no part.
 		}
+		r.FirstReleased = c.firstReleased(r.Effect.Draft)
 		r.Effect.Active = c.resolveRelease(releases[len(releases)-2])
 		names, _ := c.lineage(active.Name)
 		r.Effect.Replaces = names[1:]

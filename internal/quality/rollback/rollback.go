@@ -1,5 +1,6 @@
-// Package rollback tests a rollback on the confirmed defects after it has taken effect, and raises an alarm if the
-// restored version passes one. The rollback itself waits for no test, because the way back must stay open. See ADR 0074.
+// Package rollback tests a rollback on the confirmed defects. Checker does so before the rollback takes effect, but
+// only for seconds, because the way back must stay open. Watcher replays all of them afterwards, and raises an alarm if
+// the restored version passes one. See ADR 0074.
 //
 // The package stores nothing of its own. Every node derives the work from the plant's revisions, and the IDs of the
 // replay and of the alarm follow from the rollback. So the work is done once, whichever nodes run or restart meanwhile.

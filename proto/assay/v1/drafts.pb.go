@@ -1729,7 +1729,7 @@ type RestoreReleaseRequest struct {
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	// Required once a station has run the recipe, and with `override`.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Make the change even if it fails the release checks.
+	// Make the change even if it fails the release checks, or if it may pass a defect that was confirmed since.
 	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -60,8 +60,10 @@ type DraftServiceClient interface {
 	ReleaseDraft(ctx context.Context, in *ReleaseDraftRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error)
 	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
 	ListReleases(ctx context.Context, in *ListReleasesRequest, opts ...grpc.CallOption) (*ListReleasesResponse, error)
-	// Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect
-	// at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+	// Restores the recipe and the model versions of an earlier release together. To undo the latest release, the node
+	// first tries the defects that were confirmed since the restored version's release, for at most five seconds. If one
+	// would pass or stays untried, it returns FAILED_PRECONDITION unless `override` is set. Going back further passes the
+	// gate. Returns ABORTED if `base` is not the latest release.
 	RestoreRelease(ctx context.Context, in *RestoreReleaseRequest, opts ...grpc.CallOption) (*ReleaseDraftResponse, error)
 }
 
@@ -187,8 +189,10 @@ type DraftServiceServer interface {
 	ReleaseDraft(context.Context, *ReleaseDraftRequest) (*ReleaseDraftResponse, error)
 	// Returns a product's history, with one entry for each release that changed its recipe or one of its models.
 	ListReleases(context.Context, *ListReleasesRequest) (*ListReleasesResponse, error)
-	// Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect
-	// at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+	// Restores the recipe and the model versions of an earlier release together. To undo the latest release, the node
+	// first tries the defects that were confirmed since the restored version's release, for at most five seconds. If one
+	// would pass or stays untried, it returns FAILED_PRECONDITION unless `override` is set. Going back further passes the
+	// gate. Returns ABORTED if `base` is not the latest release.
 	RestoreRelease(context.Context, *RestoreReleaseRequest) (*ReleaseDraftResponse, error)
 	mustEmbedUnimplementedDraftServiceServer()
 }

@@ -85,6 +85,28 @@ func TestARollbackThatPassesAConfirmedDefectRaisesOneAlarm(t *testing.T) {
 	testutil.WaitFor(t, "acknowledging ends the alarm", func() bool { return len(rollbackAlarms(b)) == 0 })
 }
 
+// The defect is confirmed at one node, and the rollback is made at the other.
+func TestARollbackThatPassesADefectConfirmedSinceNeedsAConsent(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	releaseRing(a, 0, 0.5)
+	releaseRing(a, 1, 0.1)
+	cam := a.NewCamera("top")
+	confirmFirstDefect(a, a.Judge(cam, ringFrame("OVERSIZE", 24.3, 0, 220)).Answer.ID)
+
+	const finding = "would pass 1 confirmed defect (OVERSIZE)"
+	_, refusal, _ := b.Assay("recipes", "restore", "ring", "--reason", "false calls")
+	testutil.WantText(t, refusal, finding, "nothing was changed", "--override")
+	if got := a.Judge(cam, ringFrame("NEXT", 24.3, 0, 221)).Answer.Verdict; got != inspection.Fail {
+		t.Fatalf("got %v after the refusal, want the newer version to fail the ring", got)
+	}
+
+	testutil.WantText(t, b.MustAssay("recipes", "restore", "ring", "--override", "--reason", "false calls"),
+		"release 1 are active", finding)
+	testutil.WantText(t, b.MustAssay("audit", "--overrides", "--json"), "recipe.rollback", finding)
+	testutil.WaitFor(t, "the alarm is raised as well", func() bool { return len(rollbackAlarms(a)) == 1 })
+}
+
 // The defect is still in the review queue at the rollback, and the node restarts before it has seen the decision.
 func TestARollbackIsTestedAfterARestart(t *testing.T) {
 	t.Parallel()

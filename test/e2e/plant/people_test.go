@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -322,9 +323,17 @@ func (c *cell) rollBack(op operation) {
 		if latest.GetRollback() {
 			return &assayv1.Revision{Number: latest.GetRevision()}, nil
 		}
-		response, err := assayv1.NewDraftServiceClient(n.conn).RestoreRelease(ctx, &assayv1.RestoreReleaseRequest{
+		drafts := assayv1.NewDraftServiceClient(n.conn)
+		request := &assayv1.RestoreReleaseRequest{
 			Name: r.name, To: latest.GetNumber() - 1, Base: latest.GetNumber(), By: engineer, Reason: reason,
-		})
+		}
+		response, err := drafts.RestoreRelease(ctx, request)
+		// The engineer consents if a confirmed defect would pass, or is untried because its image's node is away.
+		if strings.Contains(status.Convert(err).Message(), "to go back anyway") {
+			c.logf("    the engineer consents: %v", err)
+			request.Override = true
+			response, err = drafts.RestoreRelease(ctx, request)
+		}
 		if err != nil {
 			return nil, err
 		}

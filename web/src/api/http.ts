@@ -12,6 +12,8 @@ export class RefusedError extends Error {
     readonly status: number,
     readonly gateError?: GateError,
     readonly needsReason = false,
+    /** The code of the node's problem, if it has sent one. */
+    readonly code?: string,
   ) {
     super(message)
   }
@@ -103,6 +105,6 @@ export async function fetchResponse(...request: Request): Promise<Response> {
   const isClientError = status >= 400 && status < 500
   const isTemporary = status === requestTimeoutStatus || status === tooManyRequestsStatus
   throw isClientError && !isTemporary
-    ? new RefusedError(message, status, body.held, body.needsReason)
+    ? new RefusedError(message, status, body.held, body.needsReason, body.problem?.code)
     : new Error(message)
 }

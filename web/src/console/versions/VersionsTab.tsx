@@ -3,11 +3,12 @@ import { useState } from 'react'
 import { withoutKeys } from '../../problems/pageWords.ts'
 import { formatModels } from '../../i18n/index.ts'
 import { useApp } from '../../app/context.ts'
+import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { Draft, Release } from '../../wire.gen.ts'
 import { ExportProduct } from '../products/Archive.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, Checkbox, Status } from '../ui/layout.tsx'
+import { Card, Checkbox, ErrorText, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, linkTo, selectorsOf, type Tab, type RecipeHistory, type TabProps } from './api.ts'
@@ -44,12 +45,19 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
     base: recipe.releases![0],
     isPrevious: to.number === previousOf(recipe)?.number,
   })
+  // What the node has said about the confirmed defects. The form then needs a consent.
+  const [objection, setObjection] = useState('')
+  const askForConsent = (error: unknown) => {
+    if (!(error instanceof RefusedError) || error.code !== 'ROLLBACK_NEEDS_CONSENT') throw error
+    setObjection(error.message)
+    throw new Error('') // The dialog stays open, and shows the message only beside the consent.
+  }
   const submit = async (reason: string) => {
-    const body = { base: base.number, to: to.number, by: user.by, reason }
+    const body = { base: base.number, to: to.number, by: user.by, reason, override: !!objection }
     const change = longCall('POST /v1/recipes/{name}/releases/restore', {
       path: { name: recipe.name },
       body,
-    })
+    }).catch(askForConsent)
     const done = await throughGate(change, recipe.name)
     reload(done && { revision: done })
   }
@@ -59,13 +67,23 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
       title={retired ? text.bringBackTitle(recipe.name) : text.title(to.number)}
       submit={retired ? text.bringBack : text.action}
       withReason
-      product={recipe.name}
+      product={objection ? undefined : recipe.name}
       onSubmit={submit}
       onClose={onClose}
     >
       <p>{text.effect(to.number)}</p>
       {!retired && <ReleaseChanges recipe={recipe} from={base} to={to} />}
-      <p className="muted">{isPrevious ? text.oneStep : text.further}</p>
+      {objection ? (
+        <>
+          <ErrorText error={objection} />
+          <label className="check">
+            <input type="checkbox" required />
+            {text.consent}
+          </label>
+        </>
+      ) : (
+        <p className="muted">{isPrevious ? text.oneStep : text.further}</p>
+      )}
     </FormDialog>
   )
 }

@@ -96,6 +96,17 @@ export const objections = {
     `“Fail at” ${p.was} is switched off${ofClass(p)}, because the new model scores on another scale. Flagged parts wait for a review until you set it again.`,
   REJECT_AT_MOVED: (p: Params) =>
     `“Fail at” moves from ${p.was} to ${p.now}${ofClass(p)}, because the new model scores on another scale.`,
+  ROLLBACK_NEEDS_CONSENT: (p: Params) =>
+    [
+      `Nothing has changed yet for ${p.recipes}.`,
+      p.passed !== '0' &&
+        `The earlier version would pass ${count(p.passed, 'confirmed defect')}: ${p.parts}.`,
+      p.untried !== '0' &&
+        `${count(p.untried, 'confirmed defect')} could not be tried, for lack of time or of a usable image.`,
+      p.unread === 'true' && 'The confirmed defects could not be read.',
+    ]
+      .filter(Boolean)
+      .join(' '),
   GATE_NO_IDENTITY:
     'The release rule needs two people, each with their own account. You are not logged in.',
   GATE_IS_AUTHOR: (p: Params) =>

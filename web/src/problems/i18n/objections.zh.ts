@@ -84,6 +84,15 @@ export const objections: typeof en = {
     `新模型的得分尺度不同，因此自动判不良的阈值 ${p.was} 已关闭${ofClass(p.class)}。重新设置之前，被报出的工件将等待复判。`,
   REJECT_AT_MOVED: (p) =>
     `新模型的得分尺度不同，因此自动判不良的阈值由 ${p.was} 改为 ${p.now}${ofClass(p.class)}。`,
+  ROLLBACK_NEEDS_CONSENT: (p) =>
+    [
+      `${p.recipes} 尚未更改。`,
+      p.passed !== '0' && `之前的版本会放过 ${p.passed} 个已确认的缺陷：${p.parts}。`,
+      p.untried !== '0' && `因时间不足或没有可用的图像，${p.untried} 个已确认的缺陷未能试检。`,
+      p.unread === 'true' && '无法读取已确认的缺陷。',
+    ]
+      .filter(Boolean)
+      .join(''),
   GATE_NO_IDENTITY: '发布规则要求两人各用自己的账户操作。您尚未登录。',
   GATE_IS_AUTHOR: (p) =>
     `此草稿由您（${p.author}）保存，必须由第二人发布。请把草稿的链接发给对方。`,

@@ -59,7 +59,8 @@ export const en = {
     effect: (n: number) =>
       `All stations will inspect with the checks, thresholds and models of version ${n}.`,
     oneStep:
-      'One step back needs no test and no second person. It may pass a defect that was confirmed since.',
+      'One step back needs no second person. The defects that were confirmed since are tried first, for at most five seconds.',
+    consent: 'I accept that parts with such defects may pass',
     further:
       'This is more than one step back, so it is checked like a new change. If the gate objects, the change is kept as a draft.',
   },

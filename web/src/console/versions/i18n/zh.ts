@@ -56,7 +56,8 @@ export const zh: typeof en = {
     bringBack: '恢复',
     bringBackTitle: (name) => `恢复 ${name}`,
     effect: (n) => `所有工位将按版本 ${n} 的检查项、阈值和模型检测。`,
-    oneStep: '回退一步无需测试，也无需第二人批准，但可能放过此后才确认的缺陷。',
+    oneStep: '回退一步无需第二人批准。系统会先试检此后确认的缺陷，最多用时五秒。',
+    consent: '我接受有此类缺陷的工件可能被放行',
     further: '回退不止一步，因此按新的更改检查。若发布检查不通过，更改将保存为草稿。',
   },
   retire: {
