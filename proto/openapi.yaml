@@ -832,7 +832,7 @@ paths:
     post:
       tags:
         - Parts
-      description: Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+      description: Removes a webhook, and deletes the secret that the node has generated for it. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
       operationId: removeWebhook
       requestBody:
         content:
@@ -7440,7 +7440,7 @@ paths:
     post:
       tags:
         - Drafts
-      description: Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+      description: Restores the recipe and the model versions of an earlier release together. To undo the latest release, the node first tries the defects that were confirmed since the restored version's release, for at most five seconds. If one would pass or stays untried, it returns FAILED_PRECONDITION unless `override` is set. Going back further passes the gate. Returns ABORTED if `base` is not the latest release.
       operationId: restoreRelease
       parameters:
         - name: name
@@ -9903,7 +9903,7 @@ paths:
     get:
       tags:
         - Node
-      description: Returns whether the node is waiting for an admin to confirm the takeover.
+      description: Returns whether the node is waiting for an admin to confirm the takeover, and which credentials have come back.
       operationId: getTakeover
       responses:
         "200":
@@ -9928,7 +9928,7 @@ paths:
     post:
       tags:
         - Node
-      description: Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+      description: Confirms that the old node has stopped. This node then connects to the plant's devices, sends the messages that have waited, and gives all credentials their full rights. The call cannot be undone. It changes nothing if no takeover is pending.
       operationId: confirmTakeover
       requestBody:
         content:
@@ -12592,8 +12592,14 @@ components:
         wasPending:
           type: boolean
           description: False if the node was not waiting for a takeover, so that the call changed nothing.
+        credentials:
+          type: array
+          items:
+            $ref: '#/components/schemas/RestoredCredential'
+          description: The credentials to which the call has given their full rights.
       required:
         - wasPending
+        - credentials
     ConfirmToolsRequest:
       type: object
       properties:
@@ -14529,8 +14535,14 @@ components:
         pending:
           type: boolean
           description: True from `assayd restore` until the takeover is confirmed, even if the node restarts in between.
+        credentials:
+          type: array
+          items:
+            $ref: '#/components/schemas/RestoredCredential'
+          description: The credentials that get their full rights at the takeover. Empty unless it is pending and the caller is an admin.
       required:
         - pending
+        - credentials
     GetTeachingProgressResponse:
       type: object
       properties:
@@ -19868,7 +19880,33 @@ components:
           description: Required once a station has run the recipe, and with `override`.
         override:
           type: boolean
-          description: Make the change even if it fails the release checks.
+          description: Make the change even if it fails the release checks, or if it may pass a defect that was confirmed since.
+    RestoredCredential:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: user, key or certificate.
+        name:
+          type: string
+        role:
+          type: string
+        lines:
+          type: array
+          items:
+            type: string
+          description: The production lines that the credential may access. Empty means all lines.
+        created:
+          type: string
+          format: date-time
+          nullable: true
+      description: An account, a key or a client certificate that a restored node accepts. The old node may have revoked it after the backup.
+      required:
+        - kind
+        - name
+        - role
+        - lines
+        - created
     Result:
       type: object
       properties:

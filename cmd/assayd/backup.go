@@ -71,8 +71,10 @@ const (
 	otherCamerasNote = "A backup does not contain the cameras.yaml of an agent that runs separately ('assay cameras run'),\n" +
 		"so copy that file yourself."
 	takeoverNote = "The node connects to no camera, watched folder, I/O module, broker, webhook, MES folder or bucket\n" +
-		"until an admin confirms the takeover: stop the old node, then use the page or run 'assay takeover'."
-	takenOverNote = "The takeover is confirmed, so stop the old node before you start this one."
+		"until an admin confirms the takeover, and its users and keys may only read and inspect. Check them with\n" +
+		"'assay takeover --list', stop the old node, then use the page or run 'assay takeover'."
+	takenOverNote = "The takeover is confirmed, so stop the old node before you start this one. All users and keys " +
+		"of the backup have their full rights: check them with 'assay users list' and 'assay keys list'."
 )
 
 func restoreCommand(load func() (config.Config, error)) *cobra.Command {

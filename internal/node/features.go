@@ -102,7 +102,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		production.Feature(n.store, n.plant, stations, new(n.stationRouter())),
 		archive.Feature(n.store, n.catalog, n.versions, n.models.Repository(), sets),
 		backup.Feature(n.cfg, backup.Deps{Pinned: n.pinnedFiles, AgentDir: n.agentDir, Takeover: n.takeover}, n.log),
-		n.takeover.Feature(n.cfg.Name()),
+		n.takeover.Feature(n.cfg.Name(), n.credentials()),
 		n.activityFeature(),
 	}
 	n.openCollections(collection.Deps{Sets: sets, Replays: replays, Learner: learner, Trials: trials})

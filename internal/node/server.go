@@ -67,6 +67,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Metrics:    n.reg,
 	}
 	deps.Access = n.access
+	deps.AwaitsTakeover = n.takeover.Pending
 	n.firstAdmin = n.newFirstAdmin()
 	deps.FirstAdmin = n.firstAdmin
 	deps.SSOGroups = n.ssoGroups

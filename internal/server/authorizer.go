@@ -23,6 +23,8 @@ import (
 type authorizer struct {
 	authn *authenticator
 	rules map[string]rule // keyed by gRPC method or HTTP pattern
+	// awaitsTakeover is Deps.AwaitsTakeover.
+	awaitsTakeover func() bool
 	// admitInfer can refuse a ModelInfer call (Open Inference Protocol) before its request is read. It is nil if that
 	// API is disabled.
 	admitInfer func(context.Context) error
@@ -30,12 +32,18 @@ type authorizer struct {
 	refused    prometheus.Counter
 }
 
-func newAuthorizer(authn *authenticator, errs *apierror.Reporter, reg prometheus.Registerer) *authorizer {
+func newAuthorizer(
+	authn *authenticator,
+	awaitsTakeover func() bool,
+	errs *apierror.Reporter,
+	reg prometheus.Registerer,
+) *authorizer {
 	with := promauto.With(reg)
 	return &authorizer{
-		authn: authn,
-		rules: rules(),
-		errs:  errs,
+		authn:          authn,
+		rules:          rules(),
+		awaitsTakeover: awaitsTakeover,
+		errs:           errs,
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total",
 			Help: "Calls refused for a missing or insufficient credential.",
@@ -65,6 +73,9 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 		source.conn.promote(valid)
 	}
 	admitted, err := authorize(ctx, rule, who, actorOf(who, from, authorization != "", source.valid != nil), err)
+	if err == nil {
+		err = a.checkTakeover(call.FullMethodName, who, valid != nil)
+	}
 	if source.Role == access.Local || source.Name == cameraSocketName {
 		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
@@ -96,6 +107,9 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 		hasKey := r.Header.Get("Authorization") != ""
 		actor := actorOf(who, stripPort(r.RemoteAddr), hasKey, valid != nil && noSession != nil)
 		ctx, err := authorize(r.Context(), rule, who, actor, err)
+		if err == nil {
+			err = a.checkTakeover(pattern, who, valid != nil)
+		}
 		if err != nil {
 			a.refused.Inc()
 			a.errs.WriteHTTP(w, r.WithContext(ctx), err)

@@ -138,6 +138,9 @@ type Deps struct {
 
 	// The following fields provide authentication, auditing and TLS.
 	Access Access
+	// AwaitsTakeover reports whether the node was restored and has not taken over, so that credentials may only read
+	// and inspect. It must not block, and may be nil.
+	AwaitsTakeover func() bool
 	// FirstAdmin handles the one-time link that creates the first account. If it is nil, there is no such link.
 	FirstAdmin *access.FirstAdmin
 	Audit      Audit
@@ -190,6 +193,9 @@ func (d *Deps) applyDefaults() {
 	}
 	if d.Started == nil {
 		d.Started = func() bool { return true }
+	}
+	if d.AwaitsTakeover == nil {
+		d.AwaitsTakeover = func() bool { return false }
 	}
 	if d.Calendar == nil {
 		d.Calendar = func() stats.Calendar { return stats.Calendar{} }

@@ -86,7 +86,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		production.Feature(st, plant, noStations{}, nil),
 		archive.Feature(st, nil, nil, noModels, sets),
 		backup.Feature(config.Config{Node: config.Node{DataDir: t.TempDir()}}, backupDeps, log),
-		takeover.Feature("node"),
+		takeover.Feature("node", backup.Credentials{}),
 		activity.Feature(activity.Deps{Peers: func() []string { return nil }}),
 	}
 }

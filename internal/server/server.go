@@ -89,7 +89,7 @@ func assemble(cfg Config, deps Deps, lis *listeners, features []api.Feature) *Se
 		groups:      deps.SSOGroups,
 		calendar:    deps.Calendar,
 	}
-	authz := newAuthorizer(authn, errs, deps.Metrics)
+	authz := newAuthorizer(authn, deps.AwaitsTakeover, errs, deps.Metrics)
 	limits := newLimiter(cfg, errs, deps.Metrics)
 	services := w.services()
 	w.Agents = w.agents

@@ -255,7 +255,7 @@ export interface paths {
         put?: never;
         /**
          * Remove webhook
-         * @description Removes a webhook. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
+         * @description Removes a webhook, and deletes the secret that the node has generated for it. The parts that it has not received yet are not sent. Returns NOT_FOUND for an unknown name.
          */
         post: operations["removeWebhook"];
         delete?: never;
@@ -2789,7 +2789,7 @@ export interface paths {
         put?: never;
         /**
          * Restore release
-         * @description Restores the recipe and the model versions of an earlier release together. Undoing the latest release takes effect at once, whereas going back further passes the gate. Returns ABORTED if `base` is not the latest release.
+         * @description Restores the recipe and the model versions of an earlier release together. To undo the latest release, the node first tries the defects that were confirmed since the restored version's release, for at most five seconds. If one would pass or stays untried, it returns FAILED_PRECONDITION unless `override` is set. Going back further passes the gate. Returns ABORTED if `base` is not the latest release.
          */
         post: operations["restoreRelease"];
         delete?: never;
@@ -3855,13 +3855,13 @@ export interface paths {
         };
         /**
          * Get takeover
-         * @description Returns whether the node is waiting for an admin to confirm the takeover.
+         * @description Returns whether the node is waiting for an admin to confirm the takeover, and which credentials have come back.
          */
         get: operations["getTakeover"];
         put?: never;
         /**
          * Confirm takeover
-         * @description Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+         * @description Confirms that the old node has stopped. This node then connects to the plant's devices, sends the messages that have waited, and gives all credentials their full rights. The call cannot be undone. It changes nothing if no takeover is pending.
          */
         post: operations["confirmTakeover"];
         delete?: never;
@@ -5376,6 +5376,8 @@ export interface components {
         ConfirmTakeoverResponse: {
             /** @description False if the node was not waiting for a takeover, so that the call changed nothing. */
             wasPending: boolean;
+            /** @description The credentials to which the call has given their full rights. */
+            credentials: components["schemas"]["RestoredCredential"][];
         };
         ConfirmToolsRequest: {
             /** @description The id of the result that shows the known good part. It determines the recipe, camera and view. The image must have been taken in the last two hours, and may come from production or setup mode. */
@@ -6402,6 +6404,8 @@ export interface components {
         GetTakeoverResponse: {
             /** @description True from `assayd restore` until the takeover is confirmed, even if the node restarts in between. */
             pending: boolean;
+            /** @description The credentials that get their full rights at the takeover. Empty unless it is pending and the caller is an admin. */
+            credentials: components["schemas"]["RestoredCredential"][];
         };
         GetTeachingProgressResponse: {
             /**
@@ -9343,8 +9347,19 @@ export interface components {
             by?: string;
             /** @description Required once a station has run the recipe, and with `override`. */
             reason?: string;
-            /** @description Make the change even if it fails the release checks. */
+            /** @description Make the change even if it fails the release checks, or if it may pass a defect that was confirmed since. */
             override?: boolean;
+        };
+        /** @description An account, a key or a client certificate that a restored node accepts. The old node may have revoked it after the backup. */
+        RestoredCredential: {
+            /** @description user, key or certificate. */
+            kind: string;
+            name: string;
+            role: string;
+            /** @description The production lines that the credential may access. Empty means all lines. */
+            lines: string[];
+            /** Format: date-time */
+            created: string | null;
         };
         /** @description One frame's result. */
         Result: {
@@ -11903,6 +11918,7 @@ export type ReportExpiryResponse = components['schemas']['ReportExpiryResponse']
 export type ReportWaitingRequest = components['schemas']['ReportWaitingRequest'];
 export type ReportWaitingResponse = components['schemas']['ReportWaitingResponse'];
 export type RestoreReleaseRequest = components['schemas']['RestoreReleaseRequest'];
+export type RestoredCredential = components['schemas']['RestoredCredential'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type ResultFilter = components['schemas']['ResultFilter'];

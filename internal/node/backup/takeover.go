@@ -9,15 +9,14 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/server/api"
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const takeoverPending = "this node was restored from a backup, so it connects to no camera, I/O module, consumer or " +
-	"bucket yet: once the old node has stopped, confirm the takeover on the page or with 'assay takeover'"
+	"bucket yet, and its keys and accounts may only read and inspect: once the old node has stopped, confirm the " +
+	"takeover on the page or with 'assay takeover'"
 
 // Takeover is an admin's confirmation that a restored node replaces the node whose backup it has. While the takeover is
 // pending, the old node may still be running, so the restored node must leave the plant's devices alone. See ADR 0064.
@@ -99,47 +98,4 @@ func (t *Takeover) confirm() (wasPending bool, _ error) {
 	}
 	close(t.confirmed)
 	return true, nil
-}
-
-// Feature returns the API that reads and confirms the takeover of the named node, and its status warning.
-func (t *Takeover) Feature(node string) api.Feature {
-	return api.Feature{
-		Mount: func(host *api.Host) {
-			assayv1.RegisterTakeoverServiceServer(host.GRPC, takeoverHandlers{Host: host, takeover: t, node: node})
-		},
-		Warnings: func(context.Context) []inspection.Problem {
-			if t.Pending() {
-				return []inspection.Problem{inspection.Problemf("TAKEOVER_PENDING", takeoverPending)}
-			}
-			return nil
-		},
-	}
-}
-
-type takeoverHandlers struct {
-	assayv1.UnsafeTakeoverServiceServer
-	*api.Host
-	takeover *Takeover
-	node     string
-}
-
-func (h takeoverHandlers) GetTakeover(
-	context.Context,
-	*assayv1.GetTakeoverRequest,
-) (*assayv1.GetTakeoverResponse, error) {
-	return &assayv1.GetTakeoverResponse{Pending: h.takeover.Pending()}, nil
-}
-
-func (h takeoverHandlers) ConfirmTakeover(
-	ctx context.Context,
-	_ *assayv1.ConfirmTakeoverRequest,
-) (*assayv1.ConfirmTakeoverResponse, error) {
-	wasPending, err := h.takeover.confirm()
-	if err != nil {
-		return nil, err
-	}
-	if wasPending {
-		h.Audit.Record(ctx, inspection.AuditEntry{Action: "node.takeover", Subject: h.node})
-	}
-	return &assayv1.ConfirmTakeoverResponse{WasPending: wasPending}, nil
 }

@@ -10,6 +10,7 @@ import (
 	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -61,7 +62,9 @@ func (*GetTakeoverRequest) Descriptor() ([]byte, []int) {
 type GetTakeoverResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// True from `assayd restore` until the takeover is confirmed, even if the node restarts in between.
-	Pending       bool `protobuf:"varint,1,opt,name=pending,proto3" json:"pending,omitempty"`
+	Pending bool `protobuf:"varint,1,opt,name=pending,proto3" json:"pending,omitempty"`
+	// The credentials that get their full rights at the takeover. Empty unless it is pending and the caller is an admin.
+	Credentials   []*RestoredCredential `protobuf:"bytes,2,rep,name=credentials,proto3" json:"credentials,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,6 +106,93 @@ func (x *GetTakeoverResponse) GetPending() bool {
 	return false
 }
 
+func (x *GetTakeoverResponse) GetCredentials() []*RestoredCredential {
+	if x != nil {
+		return x.Credentials
+	}
+	return nil
+}
+
+// An account, a key or a client certificate that a restored node accepts. The old node may have revoked it after the
+// backup.
+type RestoredCredential struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// user, key or certificate.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
+	// The production lines that the credential may access. Empty means all lines.
+	Lines         []string               `protobuf:"bytes,4,rep,name=lines,proto3" json:"lines,omitempty"`
+	Created       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created,proto3" json:"created,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredCredential) Reset() {
+	*x = RestoredCredential{}
+	mi := &file_assay_v1_takeover_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredCredential) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredCredential) ProtoMessage() {}
+
+func (x *RestoredCredential) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_takeover_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredCredential.ProtoReflect.Descriptor instead.
+func (*RestoredCredential) Descriptor() ([]byte, []int) {
+	return file_assay_v1_takeover_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RestoredCredential) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RestoredCredential) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RestoredCredential) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *RestoredCredential) GetLines() []string {
+	if x != nil {
+		return x.Lines
+	}
+	return nil
+}
+
+func (x *RestoredCredential) GetCreated() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Created
+	}
+	return nil
+}
+
 type ConfirmTakeoverRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -111,7 +201,7 @@ type ConfirmTakeoverRequest struct {
 
 func (x *ConfirmTakeoverRequest) Reset() {
 	*x = ConfirmTakeoverRequest{}
-	mi := &file_assay_v1_takeover_proto_msgTypes[2]
+	mi := &file_assay_v1_takeover_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -123,7 +213,7 @@ func (x *ConfirmTakeoverRequest) String() string {
 func (*ConfirmTakeoverRequest) ProtoMessage() {}
 
 func (x *ConfirmTakeoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_takeover_proto_msgTypes[2]
+	mi := &file_assay_v1_takeover_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -136,20 +226,22 @@ func (x *ConfirmTakeoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTakeoverRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmTakeoverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_takeover_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_takeover_proto_rawDescGZIP(), []int{3}
 }
 
 type ConfirmTakeoverResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// False if the node was not waiting for a takeover, so that the call changed nothing.
-	WasPending    bool `protobuf:"varint,1,opt,name=was_pending,json=wasPending,proto3" json:"was_pending,omitempty"`
+	WasPending bool `protobuf:"varint,1,opt,name=was_pending,json=wasPending,proto3" json:"was_pending,omitempty"`
+	// The credentials to which the call has given their full rights.
+	Credentials   []*RestoredCredential `protobuf:"bytes,2,rep,name=credentials,proto3" json:"credentials,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConfirmTakeoverResponse) Reset() {
 	*x = ConfirmTakeoverResponse{}
-	mi := &file_assay_v1_takeover_proto_msgTypes[3]
+	mi := &file_assay_v1_takeover_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -161,7 +253,7 @@ func (x *ConfirmTakeoverResponse) String() string {
 func (*ConfirmTakeoverResponse) ProtoMessage() {}
 
 func (x *ConfirmTakeoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_takeover_proto_msgTypes[3]
+	mi := &file_assay_v1_takeover_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -174,7 +266,7 @@ func (x *ConfirmTakeoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTakeoverResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmTakeoverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_takeover_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_takeover_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ConfirmTakeoverResponse) GetWasPending() bool {
@@ -184,18 +276,33 @@ func (x *ConfirmTakeoverResponse) GetWasPending() bool {
 	return false
 }
 
+func (x *ConfirmTakeoverResponse) GetCredentials() []*RestoredCredential {
+	if x != nil {
+		return x.Credentials
+	}
+	return nil
+}
+
 var File_assay_v1_takeover_proto protoreflect.FileDescriptor
 
 const file_assay_v1_takeover_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/takeover.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\x14\n" +
-	"\x12GetTakeoverRequest\"/\n" +
+	"\x17assay/v1/takeover.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x14\n" +
+	"\x12GetTakeoverRequest\"o\n" +
 	"\x13GetTakeoverResponse\x12\x18\n" +
-	"\apending\x18\x01 \x01(\bR\apending\"\x18\n" +
-	"\x16ConfirmTakeoverRequest\":\n" +
+	"\apending\x18\x01 \x01(\bR\apending\x12>\n" +
+	"\vcredentials\x18\x02 \x03(\v2\x1c.assay.v1.RestoredCredentialR\vcredentials\"\x9c\x01\n" +
+	"\x12RestoredCredential\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\x12\x14\n" +
+	"\x05lines\x18\x04 \x03(\tR\x05lines\x124\n" +
+	"\acreated\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\"\x18\n" +
+	"\x16ConfirmTakeoverRequest\"z\n" +
 	"\x17ConfirmTakeoverResponse\x12\x1f\n" +
 	"\vwas_pending\x18\x01 \x01(\bR\n" +
-	"wasPending2\xf2\x01\n" +
+	"wasPending\x12>\n" +
+	"\vcredentials\x18\x02 \x03(\v2\x1c.assay.v1.RestoredCredentialR\vcredentials2\xf2\x01\n" +
 	"\x0fTakeoverService\x12h\n" +
 	"\vGetTakeover\x12\x1c.assay.v1.GetTakeoverRequest\x1a\x1d.assay.v1.GetTakeoverResponse\"\x1c\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/takeover\x12u\n" +
 	"\x0fConfirmTakeover\x12 .assay.v1.ConfirmTakeoverRequest\x1a!.assay.v1.ConfirmTakeoverResponse\"\x1d\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/takeoverB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
@@ -212,23 +319,28 @@ func file_assay_v1_takeover_proto_rawDescGZIP() []byte {
 	return file_assay_v1_takeover_proto_rawDescData
 }
 
-var file_assay_v1_takeover_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_assay_v1_takeover_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_assay_v1_takeover_proto_goTypes = []any{
 	(*GetTakeoverRequest)(nil),      // 0: assay.v1.GetTakeoverRequest
 	(*GetTakeoverResponse)(nil),     // 1: assay.v1.GetTakeoverResponse
-	(*ConfirmTakeoverRequest)(nil),  // 2: assay.v1.ConfirmTakeoverRequest
-	(*ConfirmTakeoverResponse)(nil), // 3: assay.v1.ConfirmTakeoverResponse
+	(*RestoredCredential)(nil),      // 2: assay.v1.RestoredCredential
+	(*ConfirmTakeoverRequest)(nil),  // 3: assay.v1.ConfirmTakeoverRequest
+	(*ConfirmTakeoverResponse)(nil), // 4: assay.v1.ConfirmTakeoverResponse
+	(*timestamppb.Timestamp)(nil),   // 5: google.protobuf.Timestamp
 }
 var file_assay_v1_takeover_proto_depIdxs = []int32{
-	0, // 0: assay.v1.TakeoverService.GetTakeover:input_type -> assay.v1.GetTakeoverRequest
-	2, // 1: assay.v1.TakeoverService.ConfirmTakeover:input_type -> assay.v1.ConfirmTakeoverRequest
-	1, // 2: assay.v1.TakeoverService.GetTakeover:output_type -> assay.v1.GetTakeoverResponse
-	3, // 3: assay.v1.TakeoverService.ConfirmTakeover:output_type -> assay.v1.ConfirmTakeoverResponse
-	2, // [2:4] is the sub-list for method output_type
-	0, // [0:2] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: assay.v1.GetTakeoverResponse.credentials:type_name -> assay.v1.RestoredCredential
+	5, // 1: assay.v1.RestoredCredential.created:type_name -> google.protobuf.Timestamp
+	2, // 2: assay.v1.ConfirmTakeoverResponse.credentials:type_name -> assay.v1.RestoredCredential
+	0, // 3: assay.v1.TakeoverService.GetTakeover:input_type -> assay.v1.GetTakeoverRequest
+	3, // 4: assay.v1.TakeoverService.ConfirmTakeover:input_type -> assay.v1.ConfirmTakeoverRequest
+	1, // 5: assay.v1.TakeoverService.GetTakeover:output_type -> assay.v1.GetTakeoverResponse
+	4, // 6: assay.v1.TakeoverService.ConfirmTakeover:output_type -> assay.v1.ConfirmTakeoverResponse
+	5, // [5:7] is the sub-list for method output_type
+	3, // [3:5] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_takeover_proto_init() }
@@ -243,7 +355,7 @@ func file_assay_v1_takeover_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_takeover_proto_rawDesc), len(file_assay_v1_takeover_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

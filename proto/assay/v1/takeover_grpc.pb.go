@@ -29,12 +29,15 @@ const (
 //
 // Lets a restored node take over from the node whose backup it has. Until then, the restored node starts no camera
 // agent, and connects to no I/O module, broker, webhook, delivery folder or bucket, because the old node may still use
-// them. See docs/how-to/operations.md.
+// them. The backup may contain credentials that were revoked later, so keys, accounts and certificates may only read
+// and inspect meanwhile, and other calls return PERMISSION_DENIED. An admin may also revoke credentials, free parts and
+// confirm. See docs/how-to/operations.md.
 type TakeoverServiceClient interface {
-	// Returns whether the node is waiting for an admin to confirm the takeover.
+	// Returns whether the node is waiting for an admin to confirm the takeover, and which credentials have come back.
 	GetTakeover(ctx context.Context, in *GetTakeoverRequest, opts ...grpc.CallOption) (*GetTakeoverResponse, error)
-	// Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that
-	// have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+	// Confirms that the old node has stopped. This node then connects to the plant's devices, sends the messages that
+	// have waited, and gives all credentials their full rights. The call cannot be undone. It changes nothing if no
+	// takeover is pending.
 	ConfirmTakeover(ctx context.Context, in *ConfirmTakeoverRequest, opts ...grpc.CallOption) (*ConfirmTakeoverResponse, error)
 }
 
@@ -72,12 +75,15 @@ func (c *takeoverServiceClient) ConfirmTakeover(ctx context.Context, in *Confirm
 //
 // Lets a restored node take over from the node whose backup it has. Until then, the restored node starts no camera
 // agent, and connects to no I/O module, broker, webhook, delivery folder or bucket, because the old node may still use
-// them. See docs/how-to/operations.md.
+// them. The backup may contain credentials that were revoked later, so keys, accounts and certificates may only read
+// and inspect meanwhile, and other calls return PERMISSION_DENIED. An admin may also revoke credentials, free parts and
+// confirm. See docs/how-to/operations.md.
 type TakeoverServiceServer interface {
-	// Returns whether the node is waiting for an admin to confirm the takeover.
+	// Returns whether the node is waiting for an admin to confirm the takeover, and which credentials have come back.
 	GetTakeover(context.Context, *GetTakeoverRequest) (*GetTakeoverResponse, error)
-	// Confirms that the old node has stopped. This node then connects to the plant's devices, and sends the messages that
-	// have waited. The call cannot be undone. It changes nothing if no takeover is pending.
+	// Confirms that the old node has stopped. This node then connects to the plant's devices, sends the messages that
+	// have waited, and gives all credentials their full rights. The call cannot be undone. It changes nothing if no
+	// takeover is pending.
 	ConfirmTakeover(context.Context, *ConfirmTakeoverRequest) (*ConfirmTakeoverResponse, error)
 	mustEmbedUnimplementedTakeoverServiceServer()
 }

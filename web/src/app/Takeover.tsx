@@ -1,8 +1,9 @@
-import { useState } from 'react'
+import { lazy, Suspense, useState } from 'react'
 import { call } from '../api/routes.ts'
-import { NodeText } from '../problems/NodeText.tsx'
-import { usePolled, useRequest } from '../ui/hooks.ts'
+import { usePolled } from '../ui/hooks.ts'
 import { useApp } from './context.ts'
+
+const TakeoverDialog = lazy(() => import('../console/system/TakeoverDialog.tsx'))
 
 /** Milliseconds. */
 const pollInterval = 5000
@@ -11,8 +12,11 @@ const pollInterval = 5000
 export function Takeover() {
   const { t, role } = useApp()
   const [reloads, setReloads] = useState(0)
-  const { value } = usePolled(() => call('GET /v1/takeover'), pollInterval, reloads)
-  const { busy, error, run } = useRequest()
+  const [asks, setAsks] = useState(false)
+  // Only an admin's answer lists the credentials. The dialog waits for an answer from after its opening, so that it
+  // does not show the empty list from before the login, or a key that was just revoked.
+  const load = async () => ({ ...(await call('GET /v1/takeover')), isForDialog: asks })
+  const { value } = usePolled(load, pollInterval, `${reloads} ${asks}`)
   if (!value?.pending) return null
 
   const confirm = async () => {
@@ -22,15 +26,19 @@ export function Takeover() {
   return (
     <div className="takeover">
       <p>
-        <b>{t.takeover.title}</b> {t.takeover.hint}{' '}
-        {error && (
-          <b>
-            <NodeText>{error}</NodeText>
-          </b>
-        )}
+        <b>{t.takeover.title}</b> {t.takeover.hint}
       </p>
+      {asks && value.isForDialog && (
+        <Suspense>
+          <TakeoverDialog
+            credentials={value.credentials}
+            onConfirm={confirm}
+            onClose={() => setAsks(false)}
+          />
+        </Suspense>
+      )}
       {role === 'admin' ? (
-        <button className="button-secondary" disabled={busy} onClick={() => run(confirm)}>
+        <button className="button-secondary" onClick={() => setAsks(true)}>
           {t.takeover.confirm}
         </button>
       ) : (

@@ -205,7 +205,7 @@ export const zh = (part: string): Texts => ({
   language: 'English',
   takeover: {
     title: '此节点由备份恢复，尚未接管。',
-    hint: '它不会连接相机、I/O 模块或存储桶，消息也暂不发送。请在原节点停止后再确认接管；演练时请勿确认。',
+    hint: '它不会连接相机、I/O 模块或存储桶，消息也暂不发送。用户与密钥只能读取和检测。请在原节点停止后再确认接管；演练时请勿确认。',
     confirm: '确认接管',
     logIn: '以管理员身份登录后确认',
     orRun: '或运行',

@@ -46,6 +46,8 @@ export const warnings = {
     'The last backup found damaged files, or could not find some. Check the disk, and keep your older backups.',
   BACKUP_WITHOUT_ROOM:
     'The last backup failed for lack of disk space. Free some space, and make another.',
+  TAKEOVER_LIMITS_ACCESS:
+    'This node was restored from a backup, so users and keys may only read and inspect. An admin must confirm the takeover first.',
   TAKEOVER_PENDING:
     'This node was restored from a backup, and connects to no device or consumer yet. Stop the old node, then confirm at the top of this page.',
   STORE_RESTORED: (p: Params) =>

@@ -36,6 +36,7 @@ export const warnings: typeof en = {
   // Backups
   BACKUP_DAMAGED: '上一次备份发现文件损坏或缺失。请检查磁盘，并保留较早的备份。',
   BACKUP_WITHOUT_ROOM: '上一次备份因磁盘空间不足而失败。请释放空间后重新备份。',
+  TAKEOVER_LIMITS_ACCESS: '此节点由备份恢复，用户与密钥只能读取和检测。请先由管理员确认接管。',
   TAKEOVER_PENDING:
     '此节点由备份恢复，尚未连接任何设备或接收方。请先停止旧节点，再在页面顶部确认接管。',
   STORE_RESTORED: (p) => `结果已于 ${p.at} 从备份恢复，此前的工件均无法通过。请重新检测这些工件。`,

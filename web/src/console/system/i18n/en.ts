@@ -193,7 +193,8 @@ export const en = {
       'The consumer needs this secret to verify each message. Copy it now, because it is not shown again.',
     remove: 'Remove',
     removeTitle: (name: string) => `Remove ${name}?`,
-    removeEffect: 'The webhook gets no further parts, not even those that are waiting.',
+    removeEffect:
+      'The webhook gets no further parts, not even those that are waiting. Its secret is deleted.',
     others: 'Brokers, folders and filters',
     configure:
       'An admin exports the settings with the first command, edits the file delivery.yaml, and applies it with the second.',
@@ -214,6 +215,16 @@ export const en = {
     from: 'Parts inspected since',
     resendHint: 'The consumer gets each part as it is now, also those that it has already.',
     resent: (time: string) => `The parts since ${time} are queued again.`,
+  },
+  takeover: {
+    effect:
+      'These users and keys have come back with the backup, and will get their full rights. If one was removed or revoked after the backup, do that again first:',
+    credentials: 'Users and keys from the backup',
+    none: 'No users or keys have come back.',
+    kind: 'Kind',
+    kinds: { user: 'User', key: 'Key', certificate: 'Certificate' },
+    revokeCertificate: 'Revoke a certificate with this command:',
+    final: 'The old node must have stopped. The takeover cannot be undone.',
   },
   access: {
     title: 'Users and keys',
@@ -330,7 +341,7 @@ export const en = {
     takeover:
       'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
     afterRestore:
-      'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed.',
+      'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed. Keys that were revoked and users who were removed after the backup are back.',
     cluster:
       'This node keeps its results in PostgreSQL. Back that database up with its own programs.',
   },

@@ -173,7 +173,7 @@ export const zh: typeof en = {
     secretOnce: '接收方需要用此签名密钥验证每条消息。请立即复制，之后不会再显示。',
     remove: '删除',
     removeTitle: (name) => `删除 ${name}？`,
-    removeEffect: '此 Webhook 将不再收到任何工件，包括正在等待发送的工件。',
+    removeEffect: '此 Webhook 将不再收到任何工件，包括正在等待发送的工件。其签名密钥将被删除。',
     others: '消息代理、文件夹和筛选条件',
     configure: '管理员先用第一条命令导出设置，编辑文件 delivery.yaml，再用第二条命令应用。',
     upToDate: '已全部送达',
@@ -193,6 +193,16 @@ export const zh: typeof en = {
     from: '起始检测时间',
     resendHint: '接收方将收到每个工件的当前状态，包括已收到过的工件。',
     resent: (time) => `${time} 以来的工件已重新排队。`,
+  },
+  takeover: {
+    effect:
+      '以下用户与密钥已随备份恢复，并将获得全部权限。若其中有备份之后删除或吊销的，请先再次删除或吊销：',
+    credentials: '备份中的用户与密钥',
+    none: '没有随备份恢复的用户或密钥。',
+    kind: '类型',
+    kinds: { user: '用户', key: '密钥', certificate: '证书' },
+    revokeCertificate: '请用以下命令吊销证书：',
+    final: '原节点必须已经停止。接管无法撤销。',
   },
   access: {
     title: '用户与密钥',
@@ -302,7 +312,8 @@ export const zh: typeof en = {
     restore: '恢复',
     restoreHint: '请在新计算机上安装 Assay。在数据目录为空时，以节点的用户身份运行以下命令。',
     takeover: '管理员确认接管之前，恢复的节点不会连接任何设备，因此可以在产线运行时演练恢复。',
-    afterRestore: '恢复后，联锁会拒绝之前的所有工件，直到重新检测或解锁。',
+    afterRestore:
+      '恢复后，联锁会拒绝之前的所有工件，直到重新检测或解锁。备份之后吊销的密钥和删除的用户会重新生效。',
     cluster: '此节点的结果保存在 PostgreSQL 中。请使用该数据库自带的程序备份。',
   },
 }
