@@ -25,12 +25,12 @@ export default function TakeoverDialog({ credentials, onConfirm, onClose }: Prop
       onSubmit={onConfirm}
       onClose={onClose}
     >
-      <p>
-        {text.effect}{' '}
-        <a href="#system/access" onClick={onClose}>
+      <p>{text.effect}</p>
+      <div className="button-row">
+        <a className="tool-button button-secondary" href="#system/access" onClick={onClose}>
           {access.title}
         </a>
-      </p>
+      </div>
       <Table
         label={text.credentials}
         rows={credentials}

@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { withoutKeys } from '../../problems/pageWords.ts'
 import { formatModels } from '../../i18n/index.ts'
 import { useApp } from '../../app/context.ts'
+import { messageOf } from '../../api/errors.ts'
 import { RefusedError } from '../../api/http.ts'
 import { longCall } from '../../api/routes.ts'
 import type { Draft, Release } from '../../wire.gen.ts'
@@ -49,7 +50,7 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
   const [objection, setObjection] = useState('')
   const askForConsent = (error: unknown) => {
     if (!(error instanceof RefusedError) || error.code !== 'ROLLBACK_NEEDS_CONSENT') throw error
-    setObjection(error.message)
+    setObjection(messageOf(error))
     throw new Error('') // The dialog stays open, and shows the message only beside the consent.
   }
   const submit = async (reason: string) => {

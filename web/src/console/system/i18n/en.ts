@@ -218,7 +218,7 @@ export const en = {
   },
   takeover: {
     effect:
-      'These users and keys have come back with the backup, and will get their full rights. If one was removed or revoked after the backup, do that again first:',
+      'These users and keys have come back with the backup, and will get their full rights. If one was removed or revoked after the backup, do that again first.',
     credentials: 'Users and keys from the backup',
     none: 'No users or keys have come back.',
     kind: 'Kind',
