@@ -315,6 +315,11 @@ paths:
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
           schema:
             type: string
+        - name: stopped
+          in: query
+          description: 'If true, only stopped parts match, and if false, only parts that may pass. With true, a list has the parts that StatsFigures.stopped counts: one inspection of each part at each station, without challenge parts and without inspections that still wait for an image. A page may be short, or even empty, although another page follows.'
+          schema:
+            type: boolean
         - name: page_size
           in: query
           description: 1 to 1000; 0 means 100.
@@ -439,6 +444,11 @@ paths:
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
           schema:
             type: string
+        - name: stopped
+          in: query
+          description: 'If true, only stopped parts match, and if false, only parts that may pass. With true, a list has the parts that StatsFigures.stopped counts: one inspection of each part at each station, without challenge parts and without inspections that still wait for an image. A page may be short, or even empty, although another page follows.'
+          schema:
+            type: boolean
         - name: details
           in: query
           description: Include each part's defects, codes and measurements in Part.details. A response is then limited to 100 parts.
@@ -1125,6 +1135,11 @@ paths:
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
           schema:
             type: string
+        - name: stopped
+          in: query
+          description: Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows.
+          schema:
+            type: boolean
         - name: page_size
           in: query
           description: 1 to 1000; 0 means 100.
@@ -1368,6 +1383,11 @@ paths:
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
           schema:
             type: string
+        - name: stopped
+          in: query
+          description: Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -4556,6 +4576,11 @@ paths:
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
           schema:
             type: string
+        - name: stopped
+          in: query
+          description: Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows.
+          schema:
+            type: boolean
         - name: view
           in: query
           description: Matches the frames of this view.
@@ -4725,7 +4750,7 @@ paths:
       parameters:
         - name: reason
           in: query
-          description: 'A value of StatsGroup.reason. Required. Two more values select parts by an operator''s decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped.'
+          description: 'A value of StatsGroup.reason. Required. Two more values select parts by an operator''s decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped. The value part_stopped lists the parts in StatsFigures.stopped.'
           schema:
             type: string
         - name: line
@@ -4845,7 +4870,7 @@ paths:
     get:
       tags:
         - Reports
-      description: Reports how a production lot was inspected on a line. It lists the recipes and models used, and the stations' tests with known parts. For part counts, use GetStats.
+      description: Reports whether a production lot may ship, and how it was inspected on a line. It lists the recipes and models used, and the stations' tests with known parts. For the yield, use GetStats.
       operationId: getLot
       parameters:
         - name: line
@@ -16486,6 +16511,21 @@ components:
     Lot:
       type: object
       properties:
+        mayShip:
+          type: boolean
+          description: True if the lot has no stopped part, no unknown part and no unobserved period.
+        stoppedParts:
+          type: integer
+          description: The number of the lot's parts that the interlock refuses now. A part counts once at each station, as in StatsFigures.stopped.
+          format: int64
+        unknownParts:
+          type: integer
+          description: The number of the lot's inspections that still wait for an image, plus the number of its lost images that belong to no part.
+          format: int64
+        unobservedPeriods:
+          type: integer
+          description: The number of times in which parts of the lot may have crossed a belt unseen. GetStats lists these periods.
+          format: int64
         revisions:
           type: array
           items:
@@ -16497,6 +16537,10 @@ components:
             $ref: '#/components/schemas/ChallengeEvent'
           description: The tests with known parts (challenges) for each station and recipe. They include all tests during the lot, the last test before it, and the first test after it.
       required:
+        - mayShip
+        - stoppedParts
+        - unknownParts
+        - unobservedPeriods
         - revisions
         - checks
     LotRevision:
@@ -17567,6 +17611,13 @@ components:
           additionalProperties:
             type: string
           description: The plant's own named texts, from the part's frames and their job order. Each name keeps its first value.
+        stopped:
+          type: boolean
+          description: True if the interlock refuses the part at this station, even if `verdict` is PASS. The node works this out for each response, so the value can change while `revision` stays the same. A replaced inspection has the same value as the inspection that replaced it, because both show the same part.
+        refusal:
+          allOf:
+            - $ref: '#/components/schemas/PartRefusal'
+          description: Why the part is stopped. Absent if `stopped` is false.
       required:
         - id
         - line
@@ -17599,6 +17650,7 @@ components:
         - master
         - details
         - fields
+        - stopped
     PartBox:
       type: object
       properties:
@@ -17875,6 +17927,25 @@ components:
       description: Says where all the parts of an image are, so a detector learns the rest of the image as background. These labels make the image neither good nor bad.
       required:
         - boxes
+    PartRefusal:
+      type: object
+      properties:
+        code:
+          type: string
+          description: SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, VERDICT, INCOMPLETE or IN_DOUBT.
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: A machine-readable form of `detail`, whose code is finer than `code`, such as PART_HELD.
+          nullable: true
+        detail:
+          type: string
+          description: The reason and the remedy in English.
+      description: Says why the interlock refuses a part at a station. The fields are those of CheckInterlockResponse.
+      required:
+        - code
+        - problem
+        - detail
     PartRequest:
       type: object
       properties:
@@ -19962,6 +20033,13 @@ components:
         master:
           type: boolean
           description: True if the frame shows a known part that is used to test the station. See docs/how-to/challenge-parts.md.
+        stopped:
+          type: boolean
+          description: True if the interlock refuses the frame's part at this station, even if the frame is PASS. It equals Part.stopped, and is false for a frame that belongs to no part, such as a simulated frame. A change of this field alone does not change `revision`, and WatchResults does not report it. Use WatchParts to follow it.
+        refusal:
+          allOf:
+            - $ref: '#/components/schemas/PartRefusal'
+          description: Why the part is stopped. Absent if `stopped` is false.
       description: One frame's result.
       required:
         - id
@@ -19980,6 +20058,7 @@ components:
         - number
         - superseded
         - master
+        - stopped
     ResultEvent:
       type: object
       properties:
@@ -20064,6 +20143,9 @@ components:
         field:
           type: string
           description: One of the plant's own fields as NAME=VALUE, such as cavity=3.
+        stopped:
+          type: boolean
+          description: Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows.
       description: Empty fields match everything. All set fields must match.
     ResumeStationRequest:
       type: object
@@ -21310,6 +21392,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/AnswerTimes'
           description: Response times. They are available only for the total, and when grouping by line, station or recipe.
+        stopped:
+          type: integer
+          description: The number of parts that the interlock refuses now, whatever their verdict here. A part counts once at each station. The number is available only without grouping, and when grouping by line, station, recipe or lot. It is also absent if the report covers more than 250,000 inspections, or if counting takes more than three seconds.
+          format: int64
       description: Counts and rates for a set of parts. Each rate is from 0 to 1, or null if its denominator is zero.
       required:
         - parts
@@ -21404,6 +21490,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/ClassCounts'
           description: How often a classifier gave `class`. It is set only when grouping by part_class.
+        stopped:
+          type: integer
+          description: The number of parts that the interlock refuses now. See StatsFigures.stopped.
+          format: int64
       description: One row of a statistics report. The fields that identify the row depend on the request's `by`, and the others are absent.
       required:
         - from

@@ -1651,7 +1651,7 @@ export interface paths {
         };
         /**
          * Get lot
-         * @description Reports how a production lot was inspected on a line. It lists the recipes and models used, and the stations' tests with known parts. For part counts, use GetStats.
+         * @description Reports whether a production lot may ship, and how it was inspected on a line. It lists the recipes and models used, and the stations' tests with known parts. For the yield, use GetStats.
          */
         get: operations["getLot"];
         put?: never;
@@ -7410,6 +7410,23 @@ export interface components {
             password: string;
         };
         Lot: {
+            /** @description True if the lot has no stopped part, no unknown part and no unobserved period. */
+            mayShip: boolean;
+            /**
+             * Format: int64
+             * @description The number of the lot's parts that the interlock refuses now. A part counts once at each station, as in StatsFigures.stopped.
+             */
+            stoppedParts: number;
+            /**
+             * Format: int64
+             * @description The number of the lot's inspections that still wait for an image, plus the number of its lost images that belong to no part.
+             */
+            unknownParts: number;
+            /**
+             * Format: int64
+             * @description The number of times in which parts of the lot may have crossed a belt unseen. GetStats lists these periods.
+             */
+            unobservedPeriods: number;
             /** @description The revisions, sorted by the time of their first frame. */
             revisions: components["schemas"]["LotRevision"][];
             /** @description The tests with known parts (challenges) for each station and recipe. They include all tests during the lot, the last test before it, and the first test after it. */
@@ -8057,6 +8074,10 @@ export interface components {
             fields: {
                 [key: string]: string;
             };
+            /** @description True if the interlock refuses the part at this station, even if `verdict` is PASS. The node works this out for each response, so the value can change while `revision` stays the same. A replaced inspection has the same value as the inspection that replaced it, because both show the same part. */
+            stopped: boolean;
+            /** @description Why the part is stopped. Absent if `stopped` is false. */
+            refusal?: components["schemas"]["PartRefusal"];
         };
         /** @description The box around one part. */
         PartBox: {
@@ -8226,6 +8247,15 @@ export interface components {
         PartLabels: {
             /** @description Up to 512 boxes, of up to 20 classes. An empty list confirms that the image shows no part. */
             boxes: components["schemas"]["PartBox"][];
+        };
+        /** @description Says why the interlock refuses a part at a station. The fields are those of CheckInterlockResponse. */
+        PartRefusal: {
+            /** @description SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, VERDICT, INCOMPLETE or IN_DOUBT. */
+            code: string;
+            /** @description A machine-readable form of `detail`, whose code is finer than `code`, such as PART_HELD. */
+            problem: components["schemas"]["Problem"] | null;
+            /** @description The reason and the remedy in English. */
+            detail: string;
         };
         /** @description A PLC's request to inspect one part. */
         PartRequest: {
@@ -9393,6 +9423,10 @@ export interface components {
             superseded: boolean;
             /** @description True if the frame shows a known part that is used to test the station. See docs/how-to/challenge-parts.md. */
             master: boolean;
+            /** @description True if the interlock refuses the frame's part at this station, even if the frame is PASS. It equals Part.stopped, and is false for a frame that belongs to no part, such as a simulated frame. A change of this field alone does not change `revision`, and WatchResults does not report it. Use WatchParts to follow it. */
+            stopped: boolean;
+            /** @description Why the part is stopped. Absent if `stopped` is false. */
+            refusal?: components["schemas"]["PartRefusal"];
         };
         /** @description Describes the server-sent events. Each field gives the name of an event and the type of its data. */
         ResultEvent: {
@@ -9444,6 +9478,8 @@ export interface components {
             products?: boolean;
             /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
             field?: string;
+            /** @description Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows. */
+            stopped?: boolean;
         };
         ResumeStationRequest: {
             line?: string;
@@ -10186,6 +10222,11 @@ export interface components {
             falseCallShare: number | null;
             /** @description Response times. They are available only for the total, and when grouping by line, station or recipe. */
             answers?: components["schemas"]["AnswerTimes"];
+            /**
+             * Format: int64
+             * @description The number of parts that the interlock refuses now, whatever their verdict here. A part counts once at each station. The number is available only without grouping, and when grouping by line, station, recipe or lot. It is also absent if the report covers more than 250,000 inspections, or if counting takes more than three seconds.
+             */
+            stopped?: number;
         };
         /** @description One row of a statistics report. The fields that identify the row depend on the request's `by`, and the others are absent. */
         StatsGroup: {
@@ -10249,6 +10290,11 @@ export interface components {
             tool?: string;
             /** @description How often a classifier gave `class`. It is set only when grouping by part_class. */
             sorted?: components["schemas"]["ClassCounts"];
+            /**
+             * Format: int64
+             * @description The number of parts that the interlock refuses now. See StatsFigures.stopped.
+             */
+            stopped?: number;
         };
         /** @description Production statistics for a time range. Over HTTP, times are given in the plant's time zone. */
         StatsReport: {
@@ -11828,6 +11874,7 @@ export type PartDefect = components['schemas']['PartDefect'];
 export type PartDetails = components['schemas']['PartDetails'];
 export type PartFindings = components['schemas']['PartFindings'];
 export type PartLabels = components['schemas']['PartLabels'];
+export type PartRefusal = components['schemas']['PartRefusal'];
 export type PartRequest = components['schemas']['PartRequest'];
 export type PartValue = components['schemas']['PartValue'];
 export type PartView = components['schemas']['PartView'];
@@ -12224,6 +12271,8 @@ export interface operations {
                 lines?: string[];
                 /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
                 field?: string;
+                /** @description If true, only stopped parts match, and if false, only parts that may pass. With true, a list has the parts that StatsFigures.stopped counts: one inspection of each part at each station, without challenge parts and without inspections that still wait for an image. A page may be short, or even empty, although another page follows. */
+                stopped?: boolean;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
                 /** @description The previous page's next_page_token. The filter must stay the same. */
@@ -12279,6 +12328,8 @@ export interface operations {
                 lines?: string[];
                 /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
                 field?: string;
+                /** @description If true, only stopped parts match, and if false, only parts that may pass. With true, a list has the parts that StatsFigures.stopped counts: one inspection of each part at each station, without challenge parts and without inspections that still wait for an image. A page may be short, or even empty, although another page follows. */
+                stopped?: boolean;
                 /** @description Include each part's defects, codes and measurements in Part.details. A response is then limited to 100 parts. */
                 details?: boolean;
             };
@@ -12808,6 +12859,8 @@ export interface operations {
                 products?: boolean;
                 /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
                 field?: string;
+                /** @description Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows. */
+                stopped?: boolean;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
                 /** @description The previous page's next_page_token. The filter must stay the same. */
@@ -12938,6 +12991,8 @@ export interface operations {
                 products?: boolean;
                 /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
                 field?: string;
+                /** @description Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows. */
+                stopped?: boolean;
             };
             header?: {
                 /** @description It replaces `cursor`. */
@@ -15482,6 +15537,8 @@ export interface operations {
                 products?: boolean;
                 /** @description One of the plant's own fields as NAME=VALUE, such as cavity=3. */
                 field?: string;
+                /** @description Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another page follows. */
+                stopped?: boolean;
                 /** @description Matches the frames of this view. */
                 view?: string;
                 /** @description Matches the frames that name this template. */
@@ -15595,7 +15652,7 @@ export interface operations {
     listLostParts: {
         parameters: {
             query?: {
-                /** @description A value of StatsGroup.reason. Required. Two more values select parts by an operator's decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped. */
+                /** @description A value of StatsGroup.reason. Required. Two more values select parts by an operator's decision: good_stopped lists those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped. The value part_stopped lists the parts in StatsFigures.stopped. */
                 reason?: string;
                 /** @description Required. */
                 line?: string;

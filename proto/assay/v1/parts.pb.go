@@ -154,7 +154,13 @@ type Part struct {
 	// calls include them only on request.
 	Details *PartDetails `protobuf:"bytes,31,opt,name=details,proto3" json:"details,omitempty"`
 	// The plant's own named texts, from the part's frames and their job order. Each name keeps its first value.
-	Fields        map[string]string `protobuf:"bytes,40,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Fields map[string]string `protobuf:"bytes,40,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// True if the interlock refuses the part at this station, even if `verdict` is PASS. The node works this out for each
+	// response, so the value can change while `revision` stays the same. A replaced inspection has the same value as the
+	// inspection that replaced it, because both show the same part.
+	Stopped bool `protobuf:"varint,41,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// Why the part is stopped. Absent if `stopped` is false.
+	Refusal       *PartRefusal `protobuf:"bytes,42,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -402,6 +408,20 @@ func (x *Part) GetDetails() *PartDetails {
 func (x *Part) GetFields() map[string]string {
 	if x != nil {
 		return x.Fields
+	}
+	return nil
+}
+
+func (x *Part) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *Part) GetRefusal() *PartRefusal {
+	if x != nil {
+		return x.Refusal
 	}
 	return nil
 }
@@ -1347,7 +1367,11 @@ type PartFilter struct {
 	// If not empty, only parts from these production lines match. The `line` filter applies as well.
 	Lines []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
 	// One of the plant's own fields as NAME=VALUE, such as cavity=3.
-	Field         string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
+	Field string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
+	// If true, only stopped parts match, and if false, only parts that may pass. With true, a list has the parts that
+	// StatsFigures.stopped counts: one inspection of each part at each station, without challenge parts and without
+	// inspections that still wait for an image. A page may be short, or even empty, although another page follows.
+	Stopped       *bool `protobuf:"varint,41,opt,name=stopped,proto3,oneof" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1471,6 +1495,13 @@ func (x *PartFilter) GetField() string {
 		return x.Field
 	}
 	return ""
+}
+
+func (x *PartFilter) GetStopped() bool {
+	if x != nil && x.Stopped != nil {
+		return *x.Stopped
+	}
+	return false
 }
 
 type GetPartRequest struct {
@@ -2648,7 +2679,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xea\b\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc6\t\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2683,10 +2714,14 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\acarrier\x18\x1d \x01(\bR\acarrier\x12\x16\n" +
 	"\x06master\x18\x1e \x01(\bR\x06master\x12/\n" +
 	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\x122\n" +
-	"\x06fields\x18( \x03(\v2\x1a.assay.v1.Part.FieldsEntryR\x06fields\x1a9\n" +
+	"\x06fields\x18( \x03(\v2\x1a.assay.v1.Part.FieldsEntryR\x06fields\x12\x18\n" +
+	"\astopped\x18) \x01(\bR\astopped\x124\n" +
+	"\arefusal\x18* \x01(\v2\x15.assay.v1.PartRefusalH\x00R\arefusal\x88\x01\x01\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf7\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_refusal\"\xf7\x02\n" +
 	"\vPartDetails\x12.\n" +
 	"\adefects\x18\x01 \x03(\v2\x14.assay.v1.PartDefectR\adefects\x12!\n" +
 	"\fdefect_count\x18\x02 \x01(\x05R\vdefectCount\x12+\n" +
@@ -2766,7 +2801,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +
 	"\x06frames\x18\x03 \x01(\x05R\x06frames\x12\x1d\n" +
 	"\n" +
-	"result_ids\x18\x04 \x03(\tR\tresultIds\"\x83\x03\n" +
+	"result_ids\x18\x04 \x03(\tR\tresultIds\"\xae\x03\n" +
 	"\n" +
 	"PartFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
@@ -2783,7 +2818,10 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
 	"\x05lines\x18\x14 \x03(\tR\x05lines\x12\x14\n" +
-	"\x05field\x18( \x01(\tR\x05field\":\n" +
+	"\x05field\x18( \x01(\tR\x05field\x12\x1d\n" +
+	"\astopped\x18) \x01(\bH\x00R\astopped\x88\x01\x01B\n" +
+	"\n" +
+	"\b_stopped\":\n" +
 	"\x0eGetPartRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\adetails\x18\x02 \x01(\bR\adetails\"5\n" +
@@ -2937,13 +2975,14 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	nil,                                    // 31: assay.v1.Part.FieldsEntry
 	(Verdict)(0),                           // 32: assay.v1.Verdict
 	(*timestamppb.Timestamp)(nil),          // 33: google.protobuf.Timestamp
-	(*Box)(nil),                            // 34: assay.v1.Box
-	(DispositionKind)(0),                   // 35: assay.v1.DispositionKind
-	(*ToolValue)(nil),                      // 36: assay.v1.ToolValue
-	(*EffectiveVerdict)(nil),               // 37: assay.v1.EffectiveVerdict
-	(*durationpb.Duration)(nil),            // 38: google.protobuf.Duration
-	(*NewDisposition)(nil),                 // 39: assay.v1.NewDisposition
-	(*Problem)(nil),                        // 40: assay.v1.Problem
+	(*PartRefusal)(nil),                    // 34: assay.v1.PartRefusal
+	(*Box)(nil),                            // 35: assay.v1.Box
+	(DispositionKind)(0),                   // 36: assay.v1.DispositionKind
+	(*ToolValue)(nil),                      // 37: assay.v1.ToolValue
+	(*EffectiveVerdict)(nil),               // 38: assay.v1.EffectiveVerdict
+	(*durationpb.Duration)(nil),            // 39: google.protobuf.Duration
+	(*NewDisposition)(nil),                 // 40: assay.v1.NewDisposition
+	(*Problem)(nil),                        // 41: assay.v1.Problem
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
 	32, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
@@ -2955,64 +2994,65 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	8,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
 	31, // 8: assay.v1.Part.fields:type_name -> assay.v1.Part.FieldsEntry
-	3,  // 9: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
-	4,  // 10: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
-	6,  // 11: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
-	5,  // 12: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
-	34, // 13: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	35, // 14: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	36, // 15: assay.v1.PartDefect.value:type_name -> assay.v1.ToolValue
-	37, // 16: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
-	36, // 17: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
-	0,  // 18: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	32, // 19: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	33, // 20: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
-	1,  // 21: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	32, // 22: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	32, // 23: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	33, // 24: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	33, // 25: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 26: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	12, // 27: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 28: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	12, // 29: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	38, // 30: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
-	12, // 31: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 32: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 33: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	39, // 34: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 35: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	33, // 36: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 37: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	33, // 38: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	28, // 39: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	26, // 40: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	40, // 41: assay.v1.CheckInterlockResponse.problem:type_name -> assay.v1.Problem
-	5,  // 42: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
-	27, // 43: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
-	13, // 44: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 45: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 46: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 47: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 48: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 49: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 50: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 51: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	29, // 52: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	14, // 53: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 54: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 55: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 56: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 57: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 58: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 59: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 60: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	30, // 61: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	53, // [53:62] is the sub-list for method output_type
-	44, // [44:53] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	34, // 9: assay.v1.Part.refusal:type_name -> assay.v1.PartRefusal
+	3,  // 10: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
+	4,  // 11: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
+	6,  // 12: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
+	5,  // 13: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
+	35, // 14: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	36, // 15: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	37, // 16: assay.v1.PartDefect.value:type_name -> assay.v1.ToolValue
+	38, // 17: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	37, // 18: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
+	0,  // 19: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	32, // 20: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	33, // 21: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 22: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	32, // 23: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	32, // 24: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	33, // 25: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	33, // 26: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 27: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	12, // 28: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 29: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	12, // 30: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	39, // 31: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	12, // 32: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 33: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 34: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	40, // 35: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 36: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	33, // 37: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 38: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	33, // 39: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	28, // 40: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	26, // 41: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	41, // 42: assay.v1.CheckInterlockResponse.problem:type_name -> assay.v1.Problem
+	5,  // 43: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
+	27, // 44: assay.v1.PartFindings.plc_values:type_name -> assay.v1.PlcValue
+	13, // 45: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 46: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 47: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 48: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 49: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 50: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 51: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 52: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	29, // 53: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 54: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 55: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 56: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 57: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 58: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 59: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 60: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 61: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	30, // 62: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	54, // [54:63] is the sub-list for method output_type
+	45, // [45:54] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -3023,7 +3063,9 @@ func file_assay_v1_parts_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_parts_proto_msgTypes[0].OneofWrappers = []any{}
 	file_assay_v1_parts_proto_msgTypes[2].OneofWrappers = []any{}
+	file_assay_v1_parts_proto_msgTypes[11].OneofWrappers = []any{}
 	file_assay_v1_parts_proto_msgTypes[24].OneofWrappers = []any{}
 	file_assay_v1_parts_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}

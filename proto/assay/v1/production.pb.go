@@ -378,7 +378,8 @@ func (x *LineEvent) GetSubject() string {
 type ListLostPartsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A value of StatsGroup.reason. Required. Two more values select parts by an operator's decision: good_stopped lists
-	// those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped.
+	// those in PartCounts.first_good but not in first_pass, and bad_passed those in PartCounts.escaped. The value
+	// part_stopped lists the parts in StatsFigures.stopped.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Required.
 	Line string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
@@ -803,6 +804,16 @@ func (x *GetLotRequest) GetLot() string {
 
 type Lot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the lot has no stopped part, no unknown part and no unobserved period.
+	MayShip bool `protobuf:"varint,3,opt,name=may_ship,json=mayShip,proto3" json:"may_ship,omitempty"`
+	// The number of the lot's parts that the interlock refuses now. A part counts once at each station, as in
+	// StatsFigures.stopped.
+	StoppedParts uint32 `protobuf:"varint,4,opt,name=stopped_parts,json=stoppedParts,proto3" json:"stopped_parts,omitempty"`
+	// The number of the lot's inspections that still wait for an image, plus the number of its lost images that belong to
+	// no part.
+	UnknownParts uint32 `protobuf:"varint,5,opt,name=unknown_parts,json=unknownParts,proto3" json:"unknown_parts,omitempty"`
+	// The number of times in which parts of the lot may have crossed a belt unseen. GetStats lists these periods.
+	UnobservedPeriods uint32 `protobuf:"varint,6,opt,name=unobserved_periods,json=unobservedPeriods,proto3" json:"unobserved_periods,omitempty"`
 	// The revisions, sorted by the time of their first frame.
 	Revisions []*LotRevision `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"`
 	// The tests with known parts (challenges) for each station and recipe. They include all tests during the lot, the
@@ -840,6 +851,34 @@ func (x *Lot) ProtoReflect() protoreflect.Message {
 // Deprecated: Use Lot.ProtoReflect.Descriptor instead.
 func (*Lot) Descriptor() ([]byte, []int) {
 	return file_assay_v1_production_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Lot) GetMayShip() bool {
+	if x != nil {
+		return x.MayShip
+	}
+	return false
+}
+
+func (x *Lot) GetStoppedParts() uint32 {
+	if x != nil {
+		return x.StoppedParts
+	}
+	return 0
+}
+
+func (x *Lot) GetUnknownParts() uint32 {
+	if x != nil {
+		return x.UnknownParts
+	}
+	return 0
+}
+
+func (x *Lot) GetUnobservedPeriods() uint32 {
+	if x != nil {
+		return x.UnobservedPeriods
+	}
+	return 0
 }
 
 func (x *Lot) GetRevisions() []*LotRevision {
@@ -1012,8 +1051,12 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x03_to\"5\n" +
 	"\rGetLotRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x10\n" +
-	"\x03lot\x18\x02 \x01(\tR\x03lot\"l\n" +
-	"\x03Lot\x123\n" +
+	"\x03lot\x18\x02 \x01(\tR\x03lot\"\x80\x02\n" +
+	"\x03Lot\x12\x19\n" +
+	"\bmay_ship\x18\x03 \x01(\bR\amayShip\x12#\n" +
+	"\rstopped_parts\x18\x04 \x01(\rR\fstoppedParts\x12#\n" +
+	"\runknown_parts\x18\x05 \x01(\rR\funknownParts\x12-\n" +
+	"\x12unobserved_periods\x18\x06 \x01(\rR\x11unobservedPeriods\x123\n" +
 	"\trevisions\x18\x01 \x03(\v2\x15.assay.v1.LotRevisionR\trevisions\x120\n" +
 	"\x06checks\x18\x02 \x03(\v2\x18.assay.v1.ChallengeEventR\x06checks\"\xf8\x01\n" +
 	"\vLotRevision\x12\x18\n" +

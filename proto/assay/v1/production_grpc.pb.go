@@ -43,8 +43,8 @@ type ProductionServiceClient interface {
 	// Compares the defects in the 500 frames before a given time with those in the 500 frames after it. Known parts used
 	// to test a station are excluded.
 	GetDefectChange(ctx context.Context, in *GetDefectChangeRequest, opts ...grpc.CallOption) (*DefectChange, error)
-	// Reports how a production lot was inspected on a line. It lists the recipes and models used, and the stations' tests
-	// with known parts. For part counts, use GetStats.
+	// Reports whether a production lot may ship, and how it was inspected on a line. It lists the recipes and models
+	// used, and the stations' tests with known parts. For the yield, use GetStats.
 	GetLot(ctx context.Context, in *GetLotRequest, opts ...grpc.CallOption) (*Lot, error)
 }
 
@@ -123,8 +123,8 @@ type ProductionServiceServer interface {
 	// Compares the defects in the 500 frames before a given time with those in the 500 frames after it. Known parts used
 	// to test a station are excluded.
 	GetDefectChange(context.Context, *GetDefectChangeRequest) (*DefectChange, error)
-	// Reports how a production lot was inspected on a line. It lists the recipes and models used, and the stations' tests
-	// with known parts. For part counts, use GetStats.
+	// Reports whether a production lot may ship, and how it was inspected on a line. It lists the recipes and models
+	// used, and the stations' tests with known parts. For the yield, use GetStats.
 	GetLot(context.Context, *GetLotRequest) (*Lot, error)
 	mustEmbedUnimplementedProductionServiceServer()
 }

@@ -178,7 +178,13 @@ type Result struct {
 	// True if the frame no longer needs review, because its part has been inspected again.
 	Superseded bool `protobuf:"varint,16,opt,name=superseded,proto3" json:"superseded,omitempty"`
 	// True if the frame shows a known part that is used to test the station. See docs/how-to/challenge-parts.md.
-	Master        bool `protobuf:"varint,17,opt,name=master,proto3" json:"master,omitempty"`
+	Master bool `protobuf:"varint,17,opt,name=master,proto3" json:"master,omitempty"`
+	// True if the interlock refuses the frame's part at this station, even if the frame is PASS. It equals Part.stopped,
+	// and is false for a frame that belongs to no part, such as a simulated frame. A change of this field alone does not
+	// change `revision`, and WatchResults does not report it. Use WatchParts to follow it.
+	Stopped bool `protobuf:"varint,41,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// Why the part is stopped. Absent if `stopped` is false.
+	Refusal       *PartRefusal `protobuf:"bytes,42,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +329,20 @@ func (x *Result) GetMaster() bool {
 		return x.Master
 	}
 	return false
+}
+
+func (x *Result) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *Result) GetRefusal() *PartRefusal {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
 }
 
 // The frame's metadata.
@@ -1313,7 +1333,10 @@ type ResultFilter struct {
 	// Leaves out the known parts that are used to test a station (challenge parts).
 	Products bool `protobuf:"varint,24,opt,name=products,proto3" json:"products,omitempty"`
 	// One of the plant's own fields as NAME=VALUE, such as cavity=3.
-	Field         string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
+	Field string `protobuf:"bytes,40,opt,name=field,proto3" json:"field,omitempty"`
+	// Matches only results whose field `stopped` has this value. A page may be short, or even empty, although another
+	// page follows.
+	Stopped       *bool `protobuf:"varint,41,opt,name=stopped,proto3,oneof" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1514,6 +1537,13 @@ func (x *ResultFilter) GetField() string {
 		return x.Field
 	}
 	return ""
+}
+
+func (x *ResultFilter) GetStopped() bool {
+	if x != nil && x.Stopped != nil {
+		return *x.Stopped
+	}
+	return false
 }
 
 type ListResultsRequest struct {
@@ -1779,7 +1809,7 @@ var File_assay_v1_results_proto protoreflect.FileDescriptor
 
 const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x05\n" +
+	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xde\x05\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x128\n" +
@@ -1801,7 +1831,11 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
 	"superseded\x12\x16\n" +
-	"\x06master\x18\x11 \x01(\bR\x06master\"\xd0\x05\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\x12\x18\n" +
+	"\astopped\x18) \x01(\bR\astopped\x124\n" +
+	"\arefusal\x18* \x01(\v2\x15.assay.v1.PartRefusalH\x00R\arefusal\x88\x01\x01B\n" +
+	"\n" +
+	"\b_refusal\"\xd0\x05\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1894,7 +1928,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\tas_stored\x18\x04 \x01(\bR\basStored\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\fR\x05image\"\xc0\x05\n" +
+	"\x05image\x18\x02 \x01(\fR\x05image\"\xeb\x05\n" +
 	"\fResultFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x15\n" +
 	"\x06run_id\x18\x02 \x01(\tR\x05runId\x12\x10\n" +
@@ -1921,7 +1955,10 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
 	"\aflagged\x18\x17 \x01(\bR\aflagged\x12\x1a\n" +
 	"\bproducts\x18\x18 \x01(\bR\bproducts\x12\x14\n" +
-	"\x05field\x18( \x01(\tR\x05field\"\xd3\x01\n" +
+	"\x05field\x18( \x01(\tR\x05field\x12\x1d\n" +
+	"\astopped\x18) \x01(\bH\x00R\astopped\x88\x01\x01B\n" +
+	"\n" +
+	"\b_stopped\"\xd3\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -1998,13 +2035,14 @@ var file_assay_v1_results_proto_goTypes = []any{
 	(*EffectiveVerdict)(nil),           // 19: assay.v1.EffectiveVerdict
 	(*Judgement)(nil),                  // 20: assay.v1.Judgement
 	(*timestamppb.Timestamp)(nil),      // 21: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 22: google.protobuf.Duration
-	(*BeltWindow)(nil),                 // 23: assay.v1.BeltWindow
-	(ImageFormat)(0),                   // 24: assay.v1.ImageFormat
-	(ImageState)(0),                    // 25: assay.v1.ImageState
-	(Verdict)(0),                       // 26: assay.v1.Verdict
-	(Source)(0),                        // 27: assay.v1.Source
-	(*Box)(nil),                        // 28: assay.v1.Box
+	(*PartRefusal)(nil),                // 22: assay.v1.PartRefusal
+	(*durationpb.Duration)(nil),        // 23: google.protobuf.Duration
+	(*BeltWindow)(nil),                 // 24: assay.v1.BeltWindow
+	(ImageFormat)(0),                   // 25: assay.v1.ImageFormat
+	(ImageState)(0),                    // 26: assay.v1.ImageState
+	(Verdict)(0),                       // 27: assay.v1.Verdict
+	(Source)(0),                        // 28: assay.v1.Source
+	(*Box)(nil),                        // 29: assay.v1.Box
 }
 var file_assay_v1_results_proto_depIdxs = []int32{
 	18, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
@@ -2016,45 +2054,46 @@ var file_assay_v1_results_proto_depIdxs = []int32{
 	6,  // 6: assay.v1.Result.dispositions:type_name -> assay.v1.Disposition
 	21, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
 	21, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
-	21, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
-	22, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
-	17, // 11: assay.v1.FrameInfo.fields:type_name -> assay.v1.FrameInfo.FieldsEntry
-	23, // 12: assay.v1.FrameInfo.window:type_name -> assay.v1.BeltWindow
-	24, // 13: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
-	25, // 14: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
-	26, // 15: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
-	27, // 16: assay.v1.Announcement.source:type_name -> assay.v1.Source
-	21, // 17: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
-	0,  // 18: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
-	21, // 19: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
-	28, // 20: assay.v1.Disposition.box:type_name -> assay.v1.Box
-	0,  // 21: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
-	28, // 22: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
-	7,  // 23: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	2,  // 24: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
-	18, // 25: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
-	2,  // 26: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
-	26, // 27: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
-	21, // 28: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
-	21, // 29: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 30: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
-	12, // 31: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 32: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
-	12, // 33: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
-	2,  // 34: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
-	10, // 35: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
-	13, // 36: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
-	15, // 37: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
-	8,  // 38: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
-	11, // 39: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
-	14, // 40: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
-	16, // 41: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
-	9,  // 42: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
-	39, // [39:43] is the sub-list for method output_type
-	35, // [35:39] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	22, // 9: assay.v1.Result.refusal:type_name -> assay.v1.PartRefusal
+	21, // 10: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
+	23, // 11: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
+	17, // 12: assay.v1.FrameInfo.fields:type_name -> assay.v1.FrameInfo.FieldsEntry
+	24, // 13: assay.v1.FrameInfo.window:type_name -> assay.v1.BeltWindow
+	25, // 14: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
+	26, // 15: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
+	27, // 16: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
+	28, // 17: assay.v1.Announcement.source:type_name -> assay.v1.Source
+	21, // 18: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
+	0,  // 19: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
+	21, // 20: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
+	29, // 21: assay.v1.Disposition.box:type_name -> assay.v1.Box
+	0,  // 22: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
+	29, // 23: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
+	7,  // 24: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	2,  // 25: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
+	18, // 26: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
+	2,  // 27: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
+	27, // 28: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
+	21, // 29: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
+	21, // 30: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 31: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
+	12, // 32: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 33: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
+	12, // 34: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
+	2,  // 35: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
+	10, // 36: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
+	13, // 37: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
+	15, // 38: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
+	8,  // 39: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
+	11, // 40: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
+	14, // 41: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
+	16, // 42: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
+	9,  // 43: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
+	40, // [40:44] is the sub-list for method output_type
+	36, // [36:40] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_results_proto_init() }
@@ -2064,7 +2103,9 @@ func file_assay_v1_results_proto_init() {
 	}
 	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_results_proto_msgTypes[0].OneofWrappers = []any{}
 	file_assay_v1_results_proto_msgTypes[1].OneofWrappers = []any{}
+	file_assay_v1_results_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -425,7 +425,11 @@ type StatsFigures struct {
 	// The fraction of reviewed defects that operators found not to be real.
 	FalseCallShare *wrapperspb.DoubleValue `protobuf:"bytes,7,opt,name=false_call_share,json=falseCallShare,proto3" json:"false_call_share,omitempty"`
 	// Response times. They are available only for the total, and when grouping by line, station or recipe.
-	Answers       *AnswerTimes `protobuf:"bytes,8,opt,name=answers,proto3,oneof" json:"answers,omitempty"`
+	Answers *AnswerTimes `protobuf:"bytes,8,opt,name=answers,proto3,oneof" json:"answers,omitempty"`
+	// The number of parts that the interlock refuses now, whatever their verdict here. A part counts once at each
+	// station. The number is available only without grouping, and when grouping by line, station, recipe or lot. It is
+	// also absent if the report covers more than 250,000 inspections, or if counting takes more than three seconds.
+	Stopped       *uint32 `protobuf:"varint,9,opt,name=stopped,proto3,oneof" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -516,6 +520,13 @@ func (x *StatsFigures) GetAnswers() *AnswerTimes {
 	return nil
 }
 
+func (x *StatsFigures) GetStopped() uint32 {
+	if x != nil && x.Stopped != nil {
+		return *x.Stopped
+	}
+	return 0
+}
+
 // One row of a statistics report. The fields that identify the row depend on the request's `by`, and the others are
 // absent.
 type StatsGroup struct {
@@ -565,7 +576,9 @@ type StatsGroup struct {
 	// tools.
 	Tool *string `protobuf:"bytes,25,opt,name=tool,proto3,oneof" json:"tool,omitempty"`
 	// How often a classifier gave `class`. It is set only when grouping by part_class.
-	Sorted        *ClassCounts `protobuf:"bytes,26,opt,name=sorted,proto3,oneof" json:"sorted,omitempty"`
+	Sorted *ClassCounts `protobuf:"bytes,26,opt,name=sorted,proto3,oneof" json:"sorted,omitempty"`
+	// The number of parts that the interlock refuses now. See StatsFigures.stopped.
+	Stopped       *uint32 `protobuf:"varint,27,opt,name=stopped,proto3,oneof" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +793,13 @@ func (x *StatsGroup) GetSorted() *ClassCounts {
 		return x.Sorted
 	}
 	return nil
+}
+
+func (x *StatsGroup) GetStopped() uint32 {
+	if x != nil && x.Stopped != nil {
+		return *x.Stopped
+	}
+	return 0
 }
 
 // How often a classifier gave one class. If an operator has given another class, that class counts instead.
@@ -1215,7 +1235,7 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x06detail\x18\t \x01(\tR\x06detail\x12(\n" +
 	"\rvideo_seconds\x18\n" +
 	" \x01(\x01H\x00R\fvideoSeconds\x88\x01\x01B\x10\n" +
-	"\x0e_video_seconds\"\xe3\x03\n" +
+	"\x0e_video_seconds\"\x8e\x04\n" +
 	"\fStatsFigures\x12*\n" +
 	"\x05parts\x18\x01 \x01(\v2\x14.assay.v1.PartCountsR\x05parts\x12F\n" +
 	"\x10first_pass_yield\x18\x02 \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efirstPassYield\x12J\n" +
@@ -1224,9 +1244,13 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x06called\x18\x05 \x01(\rR\x06called\x120\n" +
 	"\adefects\x18\x06 \x01(\v2\x16.assay.v1.DefectCountsR\adefects\x12F\n" +
 	"\x10false_call_share\x18\a \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efalseCallShare\x124\n" +
-	"\aanswers\x18\b \x01(\v2\x15.assay.v1.AnswerTimesH\x00R\aanswers\x88\x01\x01B\n" +
+	"\aanswers\x18\b \x01(\v2\x15.assay.v1.AnswerTimesH\x00R\aanswers\x88\x01\x01\x12\x1d\n" +
+	"\astopped\x18\t \x01(\rH\x01R\astopped\x88\x01\x01B\n" +
 	"\n" +
-	"\b_answers\"\xd5\t\n" +
+	"\b_answersB\n" +
+	"\n" +
+	"\b_stopped\"\x80\n" +
+	"\n" +
 	"\n" +
 	"StatsGroup\x12\x17\n" +
 	"\x04line\x18\x01 \x01(\tH\x00R\x04line\x88\x01\x01\x12\x1d\n" +
@@ -1256,7 +1280,8 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x06reason\x18\x17 \x01(\tH\rR\x06reason\x88\x01\x01\x12\x17\n" +
 	"\x04lost\x18\x18 \x01(\rH\x0eR\x04lost\x88\x01\x01\x12\x17\n" +
 	"\x04tool\x18\x19 \x01(\tH\x0fR\x04tool\x88\x01\x01\x122\n" +
-	"\x06sorted\x18\x1a \x01(\v2\x15.assay.v1.ClassCountsH\x10R\x06sorted\x88\x01\x01B\a\n" +
+	"\x06sorted\x18\x1a \x01(\v2\x15.assay.v1.ClassCountsH\x10R\x06sorted\x88\x01\x01\x12\x1d\n" +
+	"\astopped\x18\x1b \x01(\rH\x11R\astopped\x88\x01\x01B\a\n" +
 	"\x05_lineB\n" +
 	"\n" +
 	"\b_stationB\t\n" +
@@ -1276,7 +1301,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\a_reasonB\a\n" +
 	"\x05_lostB\a\n" +
 	"\x05_toolB\t\n" +
-	"\a_sorted\"?\n" +
+	"\a_sortedB\n" +
+	"\n" +
+	"\b_stopped\"?\n" +
 	"\vClassCounts\x12\x18\n" +
 	"\aregions\x18\x01 \x01(\rR\aregions\x12\x16\n" +
 	"\x06images\x18\x02 \x01(\rR\x06images\"\xa0\x02\n" +

@@ -2675,6 +2675,70 @@ func (x *Problem) GetText() string {
 	return ""
 }
 
+// Says why the interlock refuses a part at a station. The fields are those of CheckInterlockResponse.
+type PartRefusal struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, VERDICT, INCOMPLETE or IN_DOUBT.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// A machine-readable form of `detail`, whose code is finer than `code`, such as PART_HELD.
+	Problem *Problem `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The reason and the remedy in English.
+	Detail        string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartRefusal) Reset() {
+	*x = PartRefusal{}
+	mi := &file_assay_v1_types_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartRefusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartRefusal) ProtoMessage() {}
+
+func (x *PartRefusal) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartRefusal.ProtoReflect.Descriptor instead.
+func (*PartRefusal) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *PartRefusal) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *PartRefusal) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
+func (x *PartRefusal) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 // The size of an image in pixels.
 type PixelSize struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2686,7 +2750,7 @@ type PixelSize struct {
 
 func (x *PixelSize) Reset() {
 	*x = PixelSize{}
-	mi := &file_assay_v1_types_proto_msgTypes[25]
+	mi := &file_assay_v1_types_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2762,7 @@ func (x *PixelSize) String() string {
 func (*PixelSize) ProtoMessage() {}
 
 func (x *PixelSize) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[25]
+	mi := &file_assay_v1_types_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2775,7 @@ func (x *PixelSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PixelSize.ProtoReflect.Descriptor instead.
 func (*PixelSize) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PixelSize) GetWidth() int32 {
@@ -2754,7 +2818,7 @@ type Belt struct {
 
 func (x *Belt) Reset() {
 	*x = Belt{}
-	mi := &file_assay_v1_types_proto_msgTypes[26]
+	mi := &file_assay_v1_types_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2766,7 +2830,7 @@ func (x *Belt) String() string {
 func (*Belt) ProtoMessage() {}
 
 func (x *Belt) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[26]
+	mi := &file_assay_v1_types_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2779,7 +2843,7 @@ func (x *Belt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belt.ProtoReflect.Descriptor instead.
 func (*Belt) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Belt) GetFrame() *PixelSize {
@@ -2857,7 +2921,7 @@ type BeltWindow struct {
 
 func (x *BeltWindow) Reset() {
 	*x = BeltWindow{}
-	mi := &file_assay_v1_types_proto_msgTypes[27]
+	mi := &file_assay_v1_types_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2869,7 +2933,7 @@ func (x *BeltWindow) String() string {
 func (*BeltWindow) ProtoMessage() {}
 
 func (x *BeltWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[27]
+	mi := &file_assay_v1_types_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2882,7 +2946,7 @@ func (x *BeltWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeltWindow.ProtoReflect.Descriptor instead.
 func (*BeltWindow) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BeltWindow) GetPart() *Box {
@@ -3146,7 +3210,11 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x1a9\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"9\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
+	"\vPartRefusal\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12+\n" +
+	"\aproblem\x18\x02 \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\"9\n" +
 	"\tPixelSize\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x05R\x06height\"\xad\x02\n" +
@@ -3210,7 +3278,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -3242,13 +3310,14 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*StationHolder)(nil),         // 27: assay.v1.StationHolder
 	(*Rate)(nil),                  // 28: assay.v1.Rate
 	(*Problem)(nil),               // 29: assay.v1.Problem
-	(*PixelSize)(nil),             // 30: assay.v1.PixelSize
-	(*Belt)(nil),                  // 31: assay.v1.Belt
-	(*BeltWindow)(nil),            // 32: assay.v1.BeltWindow
-	nil,                           // 33: assay.v1.CodeReading.ProductEntry
-	nil,                           // 34: assay.v1.Problem.ParamsEntry
-	(*durationpb.Duration)(nil),   // 35: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
+	(*PartRefusal)(nil),           // 30: assay.v1.PartRefusal
+	(*PixelSize)(nil),             // 31: assay.v1.PixelSize
+	(*Belt)(nil),                  // 32: assay.v1.Belt
+	(*BeltWindow)(nil),            // 33: assay.v1.BeltWindow
+	nil,                           // 34: assay.v1.CodeReading.ProductEntry
+	nil,                           // 35: assay.v1.Problem.ParamsEntry
+	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 37: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -3277,17 +3346,17 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	13, // 23: assay.v1.ObjectResult.class_evidence:type_name -> assay.v1.ClassEvidence
 	15, // 24: assay.v1.Edge.from:type_name -> assay.v1.Point
 	15, // 25: assay.v1.Edge.to:type_name -> assay.v1.Point
-	33, // 26: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	34, // 26: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
 	6,  // 27: assay.v1.Heatmap.area:type_name -> assay.v1.Box
 	18, // 28: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	35, // 29: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	35, // 30: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	35, // 31: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	35, // 32: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	35, // 33: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	35, // 34: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	35, // 35: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	35, // 36: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	36, // 29: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	36, // 30: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	36, // 31: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	36, // 32: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	36, // 33: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	36, // 34: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	36, // 35: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	36, // 36: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
 	2,  // 37: assay.v1.Judgement.role:type_name -> assay.v1.Role
 	0,  // 38: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 39: assay.v1.Judgement.source:type_name -> assay.v1.Source
@@ -3296,28 +3365,29 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	23, // 42: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	24, // 43: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	22, // 44: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	36, // 45: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	37, // 45: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	20, // 46: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
 	11, // 47: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
 	17, // 48: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
 	29, // 49: assay.v1.Judgement.cause:type_name -> assay.v1.Problem
 	0,  // 50: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
 	1,  // 51: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	34, // 52: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
-	30, // 53: assay.v1.Belt.frame:type_name -> assay.v1.PixelSize
-	6,  // 54: assay.v1.Belt.box:type_name -> assay.v1.Box
-	30, // 55: assay.v1.Belt.part:type_name -> assay.v1.PixelSize
-	30, // 56: assay.v1.Belt.window:type_name -> assay.v1.PixelSize
-	30, // 57: assay.v1.Belt.small_frame:type_name -> assay.v1.PixelSize
-	6,  // 58: assay.v1.BeltWindow.part:type_name -> assay.v1.Box
-	6,  // 59: assay.v1.BeltWindow.place:type_name -> assay.v1.Box
-	35, // 60: assay.v1.BeltWindow.video_time:type_name -> google.protobuf.Duration
-	15, // 61: assay.v1.BeltWindow.origin:type_name -> assay.v1.Point
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	35, // 52: assay.v1.Problem.params:type_name -> assay.v1.Problem.ParamsEntry
+	29, // 53: assay.v1.PartRefusal.problem:type_name -> assay.v1.Problem
+	31, // 54: assay.v1.Belt.frame:type_name -> assay.v1.PixelSize
+	6,  // 55: assay.v1.Belt.box:type_name -> assay.v1.Box
+	31, // 56: assay.v1.Belt.part:type_name -> assay.v1.PixelSize
+	31, // 57: assay.v1.Belt.window:type_name -> assay.v1.PixelSize
+	31, // 58: assay.v1.Belt.small_frame:type_name -> assay.v1.PixelSize
+	6,  // 59: assay.v1.BeltWindow.part:type_name -> assay.v1.Box
+	6,  // 60: assay.v1.BeltWindow.place:type_name -> assay.v1.Box
+	36, // 61: assay.v1.BeltWindow.video_time:type_name -> google.protobuf.Duration
+	15, // 62: assay.v1.BeltWindow.origin:type_name -> assay.v1.Point
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -3337,7 +3407,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
