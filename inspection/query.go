@@ -38,6 +38,8 @@ type Query struct {
 	Flagged bool `json:"Flagged,omitempty"`
 	// Products excludes the challenge parts. See Result.IsChallengePart.
 	Products bool `json:"Products,omitempty"`
+	// Stopped, if set, selects the results that have a Refusal, or those that have none.
+	Stopped *bool `json:"Stopped,omitempty"`
 	// FullSize excludes results whose image was stored only in part (see FormatReduced).
 	FullSize bool `json:"FullSize,omitempty"`
 	// Lines restricts the query to the production lines that the caller may see. An empty list allows all lines.

@@ -190,6 +190,8 @@ type Result struct {
 	Superseded bool
 	// IsChallengePart is true if the frame shows a challenge part. See Challenge.
 	IsChallengePart bool
+	// Refusal is set if the frame's part is stopped at this station. Only a store.RefusalReader fills it in.
+	Refusal *Refusal
 }
 
 // Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.

@@ -43,6 +43,8 @@ func FromPart(run trace.Run) *assayv1.Part {
 		Carrier:        run.Carrier,
 		Master:         run.IsChallengePart,
 		Fields:         run.Fields.Map(),
+		Stopped:        run.Refusal != nil,
+		Refusal:        fromRefusal(run.Refusal),
 	}
 }
 
@@ -115,6 +117,9 @@ func ToPartQuery(f *assayv1.PartFilter) (trace.RunQuery, error) {
 		if validOrZero(v, assayv1.Verdict_name) != v {
 			return q, fmt.Errorf("%w: verdicts has %d: use the numbers of assay.v1.Verdict", inspection.ErrInvalid, v)
 		}
+	}
+	if f != nil {
+		q.Stopped = f.Stopped
 	}
 	var err error
 	if q.Field, err = inspection.ParseFieldFilter(f.GetField()); err != nil {

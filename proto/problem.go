@@ -27,3 +27,17 @@ func FromProblem(p inspection.Problem) *assayv1.Problem {
 func ToProblem(m *assayv1.Problem) inspection.Problem {
 	return inspection.Problem{Code: inspection.ProblemCode(m.GetCode()), Params: m.GetParams(), Text: m.GetText()}
 }
+
+func fromRefusal(r *inspection.Refusal) *assayv1.PartRefusal {
+	if r == nil {
+		return nil
+	}
+	return &assayv1.PartRefusal{Code: r.Code, Problem: FromProblem(r.Problem), Detail: strings.ToValidUTF8(r.Detail, "?")}
+}
+
+func toRefusal(m *assayv1.PartRefusal) *inspection.Refusal {
+	if m == nil {
+		return nil
+	}
+	return &inspection.Refusal{Code: m.GetCode(), Problem: ToProblem(m.GetProblem()), Detail: m.GetDetail()}
+}

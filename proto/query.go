@@ -55,6 +55,9 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 	if v := f.GetSimulated(); validOrZero(v, assayv1.Simulated_name) != v {
 		return q, fmt.Errorf("%w: simulated is %d: use the numbers of assay.v1.Simulated", inspection.ErrInvalid, v)
 	}
+	if f != nil {
+		q.Stopped = f.Stopped
+	}
 	var err error
 	if q.Field, err = inspection.ParseFieldFilter(f.GetField()); err != nil {
 		return q, err

@@ -46,6 +46,8 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		Number:       r.Number,
 		Superseded:   r.Superseded,
 		Master:       r.IsChallengePart,
+		Stopped:      r.Refusal != nil,
+		Refusal:      fromRefusal(r.Refusal),
 	}
 }
 
@@ -97,6 +99,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 		Number:          m.GetNumber(),
 		Superseded:      m.GetSuperseded(),
 		IsChallengePart: m.GetMaster(),
+		Refusal:         toRefusal(m.GetRefusal()),
 	}
 	if f != nil && f.Encoder != nil {
 		encoder := *f.Encoder

@@ -33,6 +33,9 @@ const (
 	BadPassed   Loss = "bad_passed"   // The part is in Parts.Escaped or in Parts.FreedBad.
 )
 
+// PartStopped selects the parts in Figures.Stopped when lost parts are listed. No part is counted under it.
+const PartStopped Loss = "part_stopped"
+
 // unnamedClass is the class of a defect that a taught model has found but cannot name.
 const unnamedClass = "anomaly"
 

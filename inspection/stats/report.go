@@ -111,6 +111,7 @@ type Sum struct {
 type Sums struct {
 	Rows       []Sum
 	Unobserved Unobserved
+	Stopped    *Stopped // Stopped is nil if the stopped parts were not counted.
 }
 
 // Figures are the statistics of one group in a report, or of the whole report. Each yield or share is a fraction from 0
@@ -127,6 +128,8 @@ type Figures struct {
 	// FalseCallShare is the fraction of reported defects that operators dismissed. Only reviewed defects count.
 	FalseCallShare *float64 `json:"falseCallShare"`
 	Answers        *Answers `json:"answers,omitempty"`
+	// Stopped is the number of parts that the interlock refuses now, or nil if they were not counted.
+	Stopped *int64 `json:"stopped,omitempty"`
 
 	bins []AnswerBin
 }
@@ -251,6 +254,7 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		// A reason or a class keeps its row after its last part has left it, for example when a decision is withdrawn.
 		r.Groups = slices.DeleteFunc(r.Groups, func(g *Group) bool { return g.Lost+g.Sorted.Regions <= 0 })
 	}
+	sums.Stopped.addTo(&r)
 	r.Total.derive()
 	for _, g := range r.Groups {
 		g.derive()

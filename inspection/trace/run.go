@@ -59,6 +59,8 @@ type Run struct {
 	IsChallengePart bool
 
 	FindingHistory
+	// Refusal is set if the part is stopped at this station. Only the interlock and a store.RefusalReader set it.
+	Refusal *inspection.Refusal
 
 	Revision uint64 // Revision is the value that the store's change counter had when this record last changed.
 	// Event is the latest Revision of this run that produced an event for webhooks and other consumers, or 0 if there
@@ -268,6 +270,9 @@ type RunQuery struct {
 	Verdicts  []inspection.Verdict `json:"Verdicts"`
 	// Field selects the runs that have one of the plant's fields. See inspection.ParseFieldFilter.
 	Field inspection.Fields `json:"Field,omitempty"`
+	// Stopped, if set, selects the runs that have a Refusal, or those that have none. If it is true, a list has one run of
+	// each part at each station, and only runs that the statistics count.
+	Stopped *bool `json:"Stopped,omitempty"`
 	// From and To select runs by the arrival time of their first frame. From is inclusive and To is exclusive.
 	From time.Time `json:"From"`
 	To   time.Time `json:"To"`

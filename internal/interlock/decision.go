@@ -54,10 +54,16 @@ type Decision struct {
 	separable bool
 	// mayBeCarrier is true if the refused serial keeps coming back, as that of a reusable carrier does.
 	mayBeCarrier bool
+	// skippedRule is true if a rule could not be checked that would have taken precedence.
+	skippedRule bool
+	suspect     bool
 }
 
 // Allowed reports whether the part may pass.
 func (d Decision) Allowed() bool { return d.allowed }
+
+// IsSuspect reports whether the part is suspect, even if Refusal names a rule that takes precedence.
+func (d Decision) IsSuspect() bool { return d.suspect }
 
 // Refusal returns the code for why the part may not pass. It is empty only if the part may pass.
 func (d Decision) Refusal() Refusal {
@@ -109,14 +115,14 @@ func (d Decision) Problem() inspection.Problem {
 	return p
 }
 
-// Run returns the run on which the decision is based, or nil if the part was not inspected. The caller must not modify
-// the result.
+// Run returns the run on which the decision is based, or nil if the part was not inspected. Its Refusal is that of the
+// decision. The caller must not modify the result.
 func (d Decision) Run() *trace.Run { return d.run }
 
 // decide allows a part only if every rule is satisfied. A rule that could not be checked also refuses the part, but the
 // reason given is that of the first rule that definitely refuses.
 func decide(e evidence) Decision {
-	d := Decision{allowed: true, run: e.Run, separable: e.Run != nil && len(e.Run.Inherited) == 0}
+	d := Decision{allowed: true, run: e.Run, suspect: e.Suspect.Refuses(), separable: e.Run != nil && len(e.Run.Inherited) == 0}
 	for _, r := range rules {
 		fact := r.check(e)
 		if fact.state == stateClear {
@@ -124,6 +130,7 @@ func decide(e evidence) Decision {
 		}
 		d.allowed = false
 		d.separable = d.separable && r.perUnit
+		d.skippedRule = d.skippedRule || !fact.Refuses() && d.refusal == ""
 		if fact.Refuses() && d.refusal == "" {
 			d.refusal = r.code
 			d.problem = cmp.Or(fact.problem, r.problem)

@@ -91,7 +91,13 @@ func (s Sources) Check(ctx context.Context, q Question) (Decision, error) {
 	}
 	e.pendingFrame = frames.about(e.Run)
 	e.pendingRequest = requests.about(e.Run)
-	return decide(e), nil
+	d := decide(e)
+	if d.run != nil && !d.allowed {
+		refused := *d.run
+		refused.Refusal = d.AsRefusal()
+		d.run = &refused
+	}
+	return d, nil
 }
 
 func (s PendingSource) snapshot(ctx context.Context, q Question) (Pending, error) {

@@ -292,7 +292,16 @@ func (s storedStop) reason() string {
 	if s.kind == "" {
 		return ""
 	}
-	return trace.StopReason(s.recipe, s.kind, s.until == trace.StillStopped)
+	return trace.StopReason(s.recipe, s.kind, s.isOpen())
+}
+
+func (s storedStop) isOpen() bool { return s.until == trace.StillStopped }
+
+func (s storedStop) fact() interlock.Fact {
+	if why := s.reason(); why != "" {
+		return interlock.Refuse(why)
+	}
+	return interlock.Clear()
 }
 
 // selectStop returns a query for the station's latest stop period that overlaps the run. If orOpen is true, a stop that
@@ -321,10 +330,7 @@ func (s *Store) readChallengeFacts(
 	f *interlock.Facts,
 ) (reads readBatch, done func(context.Context) error) {
 	reads = readBatch{selectStop(&run.Run, true).then(func(found []storedStop) {
-		f.Stopped = interlock.Clear()
-		if why := firstOrZero(found).reason(); why != "" {
-			f.Stopped = interlock.Refuse(why)
-		}
+		f.Stopped = firstOrZero(found).fact()
 	})}
 
 	known := s.w.challenges.Load().challengeRules

@@ -13,7 +13,6 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
-	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/store"
@@ -112,7 +111,7 @@ func (c *challengedStation) want(phase trace.ChallengePhase, stopped bool) trace
 func (c *challengedStation) wantRefusal(serial string, want interlock.Refusal) {
 	c.t.Helper()
 	key := storetest.Key(1)
-	got, err := interlocktest.Ask(c.t.Context(), c.interlock, key.Line, key.Station, serial)
+	got, err := askEverywhere(c.interlock, key.Station, serial)
 	noError(c.t, err)
 	if got.Refusal() != want {
 		c.t.Errorf("%s: got %+v, want refusal %q", serial, got, want)

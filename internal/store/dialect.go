@@ -42,6 +42,9 @@ type Dialect interface {
 	StringTable(list, alias string) string
 	// JSONInteger returns an expression that extracts the integer at key from a JSON column.
 	JSONInteger(column, key string) string
+	// JSONAggregate returns an expression that applies an aggregate, such as min, to the integer at key in each object of
+	// the array `list` in a JSON column. The result is NULL if there is no such object.
+	JSONAggregate(aggregate, column, list, key string) string
 }
 
 func (c Config) dialect() Dialect {
@@ -101,6 +104,10 @@ func (sqliteDialect) StringTable(list, alias string) string {
 
 func (sqliteDialect) JSONInteger(column, key string) string {
 	return "(" + column + " ->> '" + key + "')"
+}
+
+func (sqliteDialect) JSONAggregate(aggregate, column, list, key string) string {
+	return "(SELECT " + aggregate + "(e.value ->> '" + key + "') FROM json_each(" + column + ", '$." + list + "') e)"
 }
 
 // postgresDialect is the Dialect for PostgreSQL, which does not support index hints. Instead, session settings and the
@@ -170,6 +177,11 @@ func (postgresDialect) StringTable(list, alias string) string {
 
 func (postgresDialect) JSONInteger(column, key string) string {
 	return "(" + column + "::json ->> '" + key + "')::bigint"
+}
+
+func (postgresDialect) JSONAggregate(aggregate, column, list, key string) string {
+	return "(SELECT " + aggregate + "((e.value ->> '" + key + "')::bigint) FROM json_array_elements(" +
+		column + "::json -> '" + list + "') e)"
 }
 
 func jsonElements(list string) string {

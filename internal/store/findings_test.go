@@ -154,7 +154,7 @@ func (f *factory) repairOnL1(serial string, lines ...string) {
 func (f *factory) passesAt(serial, stations string) {
 	f.t.Helper()
 	for station := range factoryRecipes {
-		got, err := interlocktest.Ask(background, f.s, "L1", station, serial)
+		got, err := askEverywhere(f.s, station, serial)
 		if !errors.Is(err, inspection.ErrNotFound) {
 			f.must(err)
 		}

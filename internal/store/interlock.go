@@ -42,10 +42,13 @@ func (s *Store) InterlockFacts(ctx context.Context, about interlock.Question) (i
 	// recorded under it before it was added to the no-read list. This check comes last because the query above
 	// refreshes that list.
 	if asksBySerial(about) && s.w.rules.Load().isNoRead(about.Serial) {
-		return interlock.Facts{NotInspected: interlock.RefuseIf(true)}, nil
+		return noReadFacts(), nil
 	}
 	return facts, nil
 }
+
+// noReadFacts returns the facts about a text that stands for an unread code.
+func noReadFacts() interlock.Facts { return interlock.Facts{NotInspected: interlock.RefuseIf(true)} }
 
 // asksBySerial reports whether a question identifies the part only by its serial, without a run id or number.
 func asksBySerial(about interlock.Question) bool { return about.RunID == "" && about.Number == 0 }
@@ -126,8 +129,25 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 		return f, nil
 	}
 
-	reads = append(run.readResultIDs(q.Dialect()), readRestored(run, &f.Restored), readClockSteps(run, &f.ClockSteps))
-	if run.Serial != "" && (asksBySerial(about) || !run.Carrier) {
+	err := s.readRunFacts(ctx, q, run, asksBySerial(about) || !run.Carrier, &nodes, openContainments, &f)
+	return f, err
+}
+
+// readRunFacts fills in the facts that depend on the run. bySerial is true if a newer request for the run's serial is
+// about the same part. `nodes` must have only the camera registrations of the run's station.
+//
+// Lists skip this function for most runs, so each fact that it reads needs a condition in newScreenSQL.
+func (s *Store) readRunFacts(
+	ctx context.Context,
+	q Querier,
+	run *runRow,
+	bySerial bool,
+	nodes *clusterState,
+	openContainments int,
+	f *interlock.Facts,
+) error {
+	reads := append(run.readResultIDs(q.Dialect()), readRestored(run, &f.Restored), readClockSteps(run, &f.ClockSteps))
+	if run.Serial != "" && bySerial {
 		reads = append(reads, readNewerRequest(run, &f.RequestedAgain))
 	} else {
 		// Without a serial of its own, a part cannot be matched to a newer inspection request. A carrier's serial does
@@ -136,11 +156,7 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	}
 	var lost lostRecord
 	if s.cfg.shared() {
-		began, _ := run.Order.StartTimes()
-		f.CutOffNode = interlock.Clear()
-		if doubts := nodes.listDoubts(began, stationName(run.Line, run.Station)); len(doubts) > 0 {
-			f.CutOffNode = interlock.Refuse(doubts[0].Text)
-		}
+		f.CutOffNode = nodes.cutOffFact(run)
 		reads = append(
 			reads,
 			lastLostRecordQuery(run.Serial).firstInto(&lost),
@@ -156,22 +172,40 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	if openContainments > 0 {
 		reads = append(reads, containmentCandidates(q.Dialect(), run).allInto(&candidates))
 	}
-	checks, finishChecks := s.readChallengeFacts(q, run, &f)
+	checks, finishChecks := s.readChallengeFacts(q, run, f)
 	objections, finishObjections := s.readObjections(q, run, &f.Suspect)
 	err := slices.Concat(reads, checks, objections).run(ctx, q)
 	if err != nil {
-		return f, err
+		return err
 	}
 
 	if f.LostEvidence, err = lost.fact(ctx, q, run); err != nil {
-		return f, err
+		return err
 	}
 	if f.Contained, err = s.containmentFact(ctx, q, run, candidates); err != nil {
-		return f, err
+		return err
 	}
 	if err = finishChecks(ctx); err == nil {
 		err = finishObjections(ctx)
 	}
 	f.Run = new(run.toRun())
-	return f, err
+	return err
+}
+
+// cutOffFact refuses the run if a node may have newer results of its station that are not in the database.
+func (p *clusterState) cutOffFact(run *runRow) interlock.Fact {
+	began, _ := run.Order.StartTimes()
+	if doubts := p.listDoubts(began, stationName(run.Line, run.Station)); len(doubts) > 0 {
+		return interlock.Refuse(doubts[0].Text)
+	}
+	return interlock.Clear()
+}
+
+// ofStation returns a copy of p that has only the camera registrations of one station.
+func (p *clusterState) ofStation(line, station string) clusterState {
+	own := *p
+	own.registrations = slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool {
+		return r.conn.Key.Line != line || r.conn.Key.Station != station
+	})
+	return own
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
-	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
@@ -121,7 +120,7 @@ const yes = "the part is PASS"
 
 // ask asks the interlock whether a part may pass, and returns the explanation or error message.
 func (n *journalNode) ask(station, serial string) string {
-	got, err := interlocktest.Ask(background, n.store, "L1", station, serial)
+	got, err := askEverywhere(n.store, station, serial)
 	if err != nil {
 		return err.Error()
 	}

@@ -16,6 +16,11 @@ const maxLimit = 1000
 // Page.Next is the cursor for the next page. Using that cursor with a different filter gives ErrInvalid.
 // Pagination is stable: concurrent commits never cause an existing result to be repeated or skipped.
 func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+	return s.list(ctx, q, func(*filterSQL) error { return nil })
+}
+
+// list implements List. The function narrow may add conditions to the filter.
+func (s *Store) list(ctx context.Context, q inspection.Query, narrow func(*filterSQL) error) (inspection.Page, error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return inspection.Page{}, err
@@ -24,6 +29,9 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 		return s.search(ctx, q, limit)
 	}
 	sel, err := newResultFilter(s.dialect(), q)
+	if err == nil {
+		err = narrow(sel)
+	}
 	if err != nil {
 		return inspection.Page{}, err
 	}
@@ -170,6 +178,9 @@ var leadingIndexes = [...]struct {
 func newResultFilter(d Dialect, q inspection.Query) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
+	}
+	if q.Stopped != nil {
+		return nil, errNoStoppedFilter
 	}
 	if q.Simulated > inspection.SimulatedInclude {
 		return nil, fmt.Errorf("%w: simulated %d", inspection.ErrInvalid, q.Simulated)

@@ -98,6 +98,11 @@ func (s *Store) ListLostParts(
 	if err != nil {
 		return inspection.Page{}, err
 	}
+	return s.framesShowing(ctx, reason, runs)
+}
+
+// framesShowing returns the frame that represents each run in a list of lost parts.
+func (s *Store) framesShowing(ctx context.Context, reason stats.Loss, runs trace.RunPage) (inspection.Page, error) {
 	page := inspection.Page{Next: runs.Next}
 	for rest := runs.Runs; len(rest) > 0; {
 		batch, err := s.readFrameBatch(ctx, rest, withoutHeatmapPNG)

@@ -81,6 +81,11 @@ func modeColumns(c *inspection.ModeChange) []Column {
 
 var allModesQuery = SelectRows(modeColumns, "station_modes ORDER BY since")
 
+// lastModesQuery selects each station's last change of mode.
+var lastModesQuery = SelectRows(modeColumns,
+	"station_modes WHERE (line, station, since) IN "+
+		"(SELECT line, station, max(since) FROM station_modes GROUP BY line, station)")
+
 func lastModeQuery(line, station string) Query[inspection.ModeChange] {
 	return SelectRows(modeColumns, "station_modes WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1",
 		line, station)
@@ -277,10 +282,14 @@ func (t *Tx) insertModes(changes ...inspection.ModeChange) error {
 // this node's cache may be out of date.
 func (s *Store) readSetup(line, station string, setup *bool) batchedRead {
 	return lastModeQuery(line, station).then(func(last []inspection.ModeChange) {
-		c := firstOrZero(last)
-		// If a switch to production has not taken effect yet, the station is still in setup mode.
-		*setup = *setup || c.Mode == inspection.ModeSetup || c.Since > s.Now()
+		*setup = *setup || s.leavesInSetup(firstOrZero(last))
 	})
+}
+
+// leavesInSetup reports whether a station whose last change of mode is c is in setup mode now. It still is if a switch
+// to production has not taken effect yet.
+func (s *Store) leavesInSetup(c inspection.ModeChange) bool {
+	return c.Mode == inspection.ModeSetup || c.Since > s.Now()
 }
 
 // HasProduced reports whether a station has a result that is not simulated.

@@ -77,6 +77,40 @@ func replacedModels(instant string) string {
 	)
 }
 
+// isRecalibrated returns the SQL condition that the calibration of the frame f had been replaced by a newer one of the
+// same name before the given time. The digest column contains a 64-digit hash followed by that name.
+func isRecalibrated(instant string) string {
+	return fmt.Sprintf(`EXISTS (SELECT 1 FROM config_revisions used, config_revisions c
+		WHERE used.kind = '%s' AND used.name = f.camera AND used.revision = f.calibration
+		AND c.kind = used.kind AND c.name = used.name AND c.revision > used.revision
+		AND substr(c.digest, 65) = substr(used.digest, 65) AND c.since < %s)`,
+		inspection.RevisionCalibration, instant)
+}
+
+// outdatedFrameColumns is the select list of the frames f for outdatedJudgements.
+const outdatedFrameColumns = "r.n, r.calibration, r.line || '/' || r.station || '/' || r.camera AS camera"
+
+// outdatedJudgements returns the SQL that joins the frames f with those of their judgements j that used something which
+// had been replaced before the given time.
+func outdatedJudgements(d Dialect, instant string) string {
+	return d.LookupJoin("judgements", "j", "j.n "+JudgementsOf("f.n")) +
+		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" + isRecalibrated(instant) + " OR " +
+		isReplaced(inspection.RevisionRecipe, "j.recipe_name", "j.recipe_digest", instant) + " OR " +
+		replacedModels(instant) + " <> '')"
+}
+
+// mayBeOutdated returns an SQL condition that holds for every run p that readOutdated refuses.
+func mayBeOutdated(d Dialect) string {
+	const ofRun = " AND r.received BETWEEN p.first AND p.last AND r.part = p.n"
+	const frames = "SELECT " + outdatedFrameColumns + " FROM results r WHERE "
+	received := d.JSONAggregate("max", "p.run_order", "sources", "r")
+	from := "(" + frames + "r.n = p.n AND p.serial = '' AND p.run_id = ''" +
+		" UNION ALL " + frames + "r.serial = p.serial AND r.serial <> '' AND p.serial <> ''" + ofRun +
+		" UNION ALL " + frames + "r.run_id = p.run_id AND r.run_id <> '' AND p.serial = ''" + ofRun + ") f"
+	times := fmt.Sprintf("(SELECT %s - %d AS instant OFFSET 0) t", received, ChangeGrace.Microseconds())
+	return hasRow(times + " CROSS JOIN " + from + outdatedJudgements(d, "t.instant"))
+}
+
 // readOutdated returns a query that sets *fact to a refusal if `run` was inspected with an outdated recipe, model or
 // calibration. Outdated means replaced more than ChangeGrace before the run's images arrived.
 //
@@ -91,18 +125,9 @@ func readOutdated(d Dialect, run *runRow, fact *interlock.Fact) batchedRead {
 	modelsReplaced := replacedModels(instant)
 	recipeYAML := fmt.Sprintf(`(SELECT c.body FROM config_revisions c
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
-	// Check whether the calibration used for the frame has been replaced by a newer one of the same name. The digest
-	// column contains a 64-digit hash followed by that name.
-	recalibrated := fmt.Sprintf(`EXISTS (SELECT 1 FROM config_revisions used, config_revisions c
-		WHERE used.kind = '%s' AND used.name = f.camera AND used.revision = f.calibration
-		AND c.kind = used.kind AND c.name = used.name AND c.revision > used.revision
-		AND substr(c.digest, 65) = substr(used.digest, 65) AND c.since < %s)`,
-		inspection.RevisionCalibration, instant)
-	const ofFrame = "r.n, r.calibration, r.line || '/' || r.station || '/' || r.camera AS camera"
-	from := fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) f", ofFrame, frames, maxPartResults) +
-		d.LookupJoin("judgements", "j", "j.n "+JudgementsOf("f.n")) +
-		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" +
-		recalibrated + " OR " + recipeReplaced + " OR " + modelsReplaced + " <> '')"
+	recalibrated := isRecalibrated(instant)
+	from := fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) f", outdatedFrameColumns, frames, maxPartResults) +
+		outdatedJudgements(d, instant)
 
 	return SelectRows(func(o *outdatedJudgement) []Column {
 		return []Column{

@@ -101,11 +101,15 @@ func (run *runRow) addResultID(view string, id inspection.ResultID) {
 
 // ListRuns returns one page of runs, newest first. Pagination works as in List.
 func (s *Store) ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
+	return s.listAllRuns(ctx, q, withoutHeatmapPNG)
+}
+
+func (s *Store) listAllRuns(ctx context.Context, q trace.RunQuery, detail projection) (trace.RunPage, error) {
 	sel, err := newRunFilter(s.dialect(), q)
 	if err != nil {
 		return trace.RunPage{}, err
 	}
-	return s.listRuns(ctx, q, sel, withoutHeatmapPNG, everyRun)
+	return s.listRuns(ctx, q, sel, detail, everyRun)
 }
 
 func everyRun(*runRow) bool { return true }
@@ -171,6 +175,9 @@ func loadResultIDs(ctx context.Context, q Querier, runs []*runRow) error {
 func newRunFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
+	}
+	if q.Stopped != nil {
+		return nil, errNoStoppedFilter
 	}
 	s := &filterSQL{
 		dialect: d,

@@ -21,7 +21,7 @@ func (s *Store) EachRun(
 	q trace.RunQuery,
 	visit func(trace.Run, []inspection.Result) bool,
 ) error {
-	return s.eachRun(ctx, q, withoutHeatmapPNG, visit)
+	return s.eachRun(ctx, q, withoutHeatmapPNG, s.listAllRuns, visit)
 }
 
 // EachRunVerdict is like EachRun, but much quicker. It reads only what identifies a run, its verdict, and the verdicts,
@@ -31,21 +31,18 @@ func (s *Store) EachRunVerdict(
 	q trace.RunQuery,
 	visit func(trace.Run, []inspection.Result) bool,
 ) error {
-	return s.eachRun(ctx, q, verdictsOnly, visit)
+	return s.eachRun(ctx, q, verdictsOnly, s.listAllRuns, visit)
 }
 
 func (s *Store) eachRun(
 	ctx context.Context,
 	q trace.RunQuery,
 	detail projection,
+	list func(context.Context, trace.RunQuery, projection) (trace.RunPage, error),
 	visit func(trace.Run, []inspection.Result) bool,
 ) error {
-	sel, err := newRunFilter(s.dialect(), q)
-	if err != nil {
-		return err
-	}
 	for q.Limit = framesBatch; ; {
-		page, err := s.listRuns(ctx, q, sel, detail, everyRun)
+		page, err := list(ctx, q, detail)
 		if err != nil {
 			return err
 		}

@@ -40,6 +40,7 @@ var (
 			"p.began",
 			"p.first",
 			"p.last",
+			"p.run_order",
 			"p.carrier",
 			"p.master",
 		},

@@ -40,15 +40,20 @@ func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, e
 	}
 }
 
-// unwaived is an SQL fragment that selects the latest database restore, unless it has a waiver for serial $1. A waiver
-// frees a part that the restore would otherwise block. A waiver with an empty serial frees all parts.
-const unwaived = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
-	AND NOT EXISTS (SELECT 1 FROM restore_waivers WHERE restore_revision = r.revision AND serial IN ('', $1))`
+// unwaivedFor returns an SQL fragment that selects the latest database restore, unless it has a waiver for the serial,
+// which is an SQL expression. A waiver frees a part that the restore would otherwise block. A waiver with an empty
+// serial frees all parts.
+func unwaivedFor(serial string) string {
+	return `restores r WHERE r.revision = (SELECT max(revision) FROM restores) AND NOT EXISTS
+	(SELECT 1 FROM restore_waivers w WHERE w.restore_revision = r.revision AND w.serial IN ('', ` + serial + "))"
+}
+
+var unwaived = unwaivedFor("$1")
 
 // readRestored prepares the interlock's check for database restores. It sets *fact to a refusal if `run` may have been
 // inspected before the last restore and has not been freed by a waiver.
 func readRestored(run *runRow, fact *interlock.Fact) batchedRead {
-	const query = "SELECT 1 FROM " + unwaived + " AND (r.revision >= $2 OR r.instant > $3)"
+	query := "SELECT 1 FROM " + unwaived + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := run.Order.StartTimes()
 	return SelectValues[int](query, run.Serial, run.Number, int64(taken)).then(func(restores []int) {
 		*fact = interlock.RefuseIf(len(restores) > 0)

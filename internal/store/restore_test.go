@@ -17,7 +17,6 @@ import (
 	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/interlock"
-	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -38,7 +37,7 @@ func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspe
 // wantRefusal checks that the interlock refuses the part for the reason `want`, or allows the part if want is empty.
 func wantRefusal(t *testing.T, s *store.Store, serial string, want interlock.Refusal) trace.Run {
 	t.Helper()
-	got, err := interlocktest.Ask(t.Context(), s, "L1", "S1", serial)
+	got, err := askEverywhere(s, "S1", serial)
 	noError(t, err)
 	if got.Refusal() != want || got.Allowed() != (want == "") {
 		t.Errorf("part %s: got %+v, want refusal %q", serial, got, want)

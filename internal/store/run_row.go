@@ -97,9 +97,12 @@ func (p *storedRun) columns() []Column {
 // runColumns is the select list for scanRun.
 var runColumns = selectList(new(storedRun).columns())
 
-func scanRun(rows *sql.Rows) (*runRow, error) {
+func scanRun(rows *sql.Rows) (*runRow, error) { return scanRunWith(rows) }
+
+// scanRunWith is like scanRun, for a row that has further columns after runColumns.
+func scanRunWith(rows *sql.Rows, further ...any) (*runRow, error) {
 	var stored storedRun
-	if err := ScanColumns(rows, stored.columns()); err != nil {
+	if err := rows.Scan(append(columnValues(stored.columns()), further...)...); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
 	run := &stored.runRow

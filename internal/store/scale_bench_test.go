@@ -166,6 +166,28 @@ var scaleQueries = []struct {
 		page, err := s.List(ctx, q)
 		return len(page.Results) == inspection.DefaultLimit && len(page.Results[0].Judgements) == 1, err
 	}},
+	{"parts with stopped", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		page, err := s.WithRefusals().ListRuns(ctx, trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
+		return slices.ContainsFunc(page.Runs, func(run trace.Run) bool { return run.Refusal != nil }), err
+	}},
+	{"results with stopped", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		q := inspection.Query{Line: scaleLine(0, part)}
+		if part%8 < 4 {
+			q.To = scaleDay(day + 1)
+		}
+		page, err := s.WithRefusals().List(ctx, q)
+		return len(page.Results) == inspection.DefaultLimit, err
+	}},
+	{"feed", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		return s.readFeed(ctx, s.RunsAfter, day, part)
+	}},
+	{"feed with stopped", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
+		return s.readFeed(ctx, s.WithRefusals().RunsAfter, day, part)
+	}},
+	{"stopped of a day", func(ctx context.Context, s scaleStore, day, _ int) (bool, error) {
+		sums, err := s.WithRefusals().ReadStatistics(ctx, stats.Query{From: scaleDay(day), To: scaleDay(day + 1)})
+		return sums.Stopped != nil && sums.Stopped.Total() == dayResults/50, err
+	}},
 	{"stats for a day", func(ctx context.Context, s scaleStore, day, _ int) (bool, error) {
 		q := stats.Query{By: stats.ByHour, From: scaleDay(day), To: scaleDay(day + 1)}
 		sums, err := s.ReadStatistics(ctx, q)
@@ -178,6 +200,20 @@ var scaleQueries = []struct {
 		groups := stats.Calendar{}.Report(q, sums, time.Now()).Groups
 		return len(groups) == 1 && groups[0].Reason == "defect:short" && groups[0].Lost == dayResults/50, err
 	}},
+}
+
+// readFeed reads a page of changed parts from the first half of a day, and reports whether the page is full.
+func (s scaleStore) readFeed(
+	ctx context.Context,
+	runsAfter func(context.Context, trace.RunChanges, trace.RunQuery) (trace.RunPage, error),
+	day, part int,
+) (bool, error) {
+	cursor, err := s.ChangeCursor(ctx, uint64(day*dayResults+part))
+	if err != nil {
+		return false, err
+	}
+	page, err := runsAfter(ctx, trace.RunChanges{After: cursor}, trace.RunQuery{})
+	return len(page.Runs) == inspection.DefaultLimit, err
 }
 
 // recordLive commits 100 frames/s until ctx ends, and prints the rate that it reached.

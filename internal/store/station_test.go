@@ -17,7 +17,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
-	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -215,7 +214,7 @@ func (s *station) repair() {
 func (s *station) ask(serial string) interlock.Decision {
 	s.t.Helper()
 	key := storetest.Key(1)
-	got, err := interlocktest.Ask(background, s.store, key.Line, key.Station, serial)
+	got, err := askEverywhere(s.store, key.Station, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
 		return got
 	}

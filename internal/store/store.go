@@ -38,6 +38,9 @@ type Store struct {
 	leases  *sql.DB
 	syncing sync.Mutex // syncing serialises the calls to syncClock.
 
+	// screenSQL is the result of newScreenSQL. It is built once, because every list needs it.
+	screenSQL [4]string
+
 	seqs     *seqCache
 	answers  answerTimes
 	measured measurementCache
@@ -92,6 +95,8 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 		lock:    lock,
 		closing: make(chan struct{}),
 		seqs:    newSeqCache(maxCachedSessions),
+
+		screenSQL: newScreenSQL(cfg.dialect(), cfg.shared()),
 	}
 	defer func() {
 		if err != nil {

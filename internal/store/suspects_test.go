@@ -9,7 +9,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
-	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -186,7 +185,7 @@ func everyStationRefusesSuspects(c *challengedStation) {
 	}
 	wantAtLast := func(serial string, want interlock.Refusal) interlock.Decision {
 		t.Helper()
-		got, err := interlocktest.Ask(t.Context(), c.interlock, "L1", "last", serial)
+		got, err := askEverywhere(c.interlock, "last", serial)
 		if err != nil || got.Refusal() != want {
 			t.Errorf("%s: got %q (%s), %v; want the refusal %q", serial, got.Refusal(), got.Why(), err, want)
 		}

@@ -28,9 +28,14 @@ func (s *Store) Watch(
 	q inspection.Query,
 	send func(r inspection.Result, cursor string) error,
 ) error {
+	return s.watch(ctx, cursor, func(cursor string) (string, bool, error) { return s.Changes(ctx, cursor, q, send) })
+}
+
+// watch calls `changes`, which works like Store.Changes, after each commit.
+func (s *Store) watch(ctx context.Context, cursor string, changes func(cursor string) (string, bool, error)) error {
 	for {
 		changed := s.changes.Next() // Subscribe before reading, so that a commit during the read is not missed.
-		next, more, err := s.Changes(ctx, cursor, q, send)
+		next, more, err := changes(cursor)
 		if err != nil {
 			return err
 		}

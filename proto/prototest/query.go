@@ -48,6 +48,7 @@ func fromFilter(q inspection.Query) *assayv1.ResultFilter {
 		Decided:      q.Decided,
 		Flagged:      q.Flagged,
 		Products:     q.Products,
+		Stopped:      q.Stopped,
 		Field:        q.Field.String(),
 	}
 }

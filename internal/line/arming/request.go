@@ -168,7 +168,10 @@ func (s *Station) decidedState(
 		Run:     run,
 	}
 	if last.Run != nil && last.Run.Revision == run.Revision {
-		state.Run = last.Run
+		// A refusal can change without a new revision.
+		if reflect.DeepEqual(last.Run.Refusal, run.Refusal) {
+			state.Run = last.Run
+		}
 		state.Fault = last.Fault
 		state.Summary = last.Summary
 	} else if err := s.readEvidence(ctx, &state); err != nil {
