@@ -46,6 +46,7 @@ func (f *ResultFlags) Register(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only these effective verdicts: PASS, FAIL, REVIEW, UNDETERMINED")
 	flags.BoolVar(&f.Filter.Open, "open", false, "only results that await review")
 	flags.BoolVar(&f.Filter.Held, "held", false, "only results that an operator held for an engineer, with the note")
+	RegisterStopped(flags, &f.Filter.Stopped)
 	f.period.Register(flags)
 	flags.StringVar(&f.simulated, "simulated", "exclude",
 		"simulated frames (eval, benchmarks): exclude, only or include")

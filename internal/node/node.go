@@ -381,6 +381,10 @@ func (n *Node) Run(ctx context.Context) error {
 		n.runEverySecond(ctx, "parts that stay incomplete cannot be closed", n.closeParts)
 	})
 	work.Go(func() {
+		publish := n.whenChanged(store.TopicChallenges, n.store.PublishSuspects)
+		n.runEverySecond(ctx, "no messages are sent about suspect parts", publish)
+	})
+	work.Go(func() {
 		n.runEverySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
 	})
 	work.Go(func() { n.syncClockOffsets(ctx) })

@@ -80,7 +80,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Challenges = n.store
 	deps.Modes = n.store
 	deps.Directory = newStationDirectory(n)
-	deps.Statistics = n.store
+	records := n.store.WithRefusals()
+	deps.Statistics = records
 	deps.Calendar = n.calendar
 	deps.Settings = plantSettings{n.settings, n}
 	deps.Recording = n.recordingStatus
@@ -92,15 +93,16 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	if n.localCerts != nil {
 		deps.LocalPeers = n.localCerts
 	}
-	deps.Results = n.store
-	deps.Parts = n.store
+	deps.Results = records
+	deps.Parts = records
+	deps.Stored = n.store
 	deps.Interlock = n.checkInterlock
 	deps.Details = n.partDetails()
 	deps.Images = n.imageSource()
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
-	deps.Queue = n.store
-	deps.Exporter = export.New(n.store, deps.Images)
+	deps.Queue = records
+	deps.Exporter = export.New(records, deps.Images)
 	n.openFeatures(deps.Images, deps.Directory)
 	srv, err := server.New(sc, deps, n.features...) //nolint:contextcheck // its goroutines end with Close
 	if err != nil {

@@ -55,6 +55,12 @@ type Cluster interface {
 	api.Peers
 }
 
+// Stored reads results and runs.
+type Stored interface {
+	api.Results
+	api.Parts
+}
+
 // Statistics keeps production statistics.
 type Statistics interface {
 	ingest.Statistics
@@ -104,9 +110,12 @@ type Deps struct {
 	Settings api.Settings // If Settings is nil, the API for plant-wide settings is disabled.
 
 	// The following fields give access to recorded inspections.
-	Results   api.Results
-	Images    api.Images
-	Parts     api.Parts
+	Results api.Results
+	Images  api.Images
+	Parts   api.Parts
+	// Stored is like Results and Parts, but need not say whether a part is stopped, which takes further queries. The
+	// interlock and the cameras' calls read from it. If it is nil, they read from Results and Parts.
+	Stored    Stored
 	Interlock interlock.CheckFunc
 	Details   api.PartDetails // If Details is nil, parts are returned without details such as their defects.
 	// Queue contains the results that await an operator's review. If it is nil, operators cannot claim results or
@@ -211,10 +220,19 @@ func (d *Deps) applyDefaults() {
 	}
 }
 
-// scopeToLines wraps Images, Results and Parts, so that callers can access only the production lines that their
+type resultsAndParts struct {
+	api.Results
+	api.Parts
+}
+
+// scopeToLines wraps Images, Stored, Results and Parts, so that callers can access only the production lines that their
 // credential allows.
 func (d *Deps) scopeToLines() {
-	d.Images = api.ScopeImages(d.Images, d.Results)
+	if d.Stored == nil {
+		d.Stored = resultsAndParts{d.Results, d.Parts}
+	}
+	d.Images = api.ScopeImages(d.Images, d.Stored)
+	d.Stored = resultsAndParts{api.ScopeResults(d.Stored), api.ScopeParts(d.Stored)}
 	d.Results = api.ScopeResults(d.Results)
 	d.Parts = api.ScopeParts(d.Parts)
 }

@@ -71,7 +71,8 @@ func printPart(a *cli.App, id string, p *assayv1.Part) error {
 		return a.PrintProto(p)
 	}
 	_, err := fmt.Fprintf(a.Out, "%s  %s %s  %s/%s run %d: %s\n", id, cli.OrDash(cli.Sanitize(p.GetSerial())),
-		cli.VerdictName(p.GetVerdict()), p.GetLine(), p.GetStation(), p.GetRun(), parts.DescribeViews(p))
+		cli.ShownVerdict(p.GetVerdict(), p.GetRefusal()), p.GetLine(), p.GetStation(), p.GetRun(),
+		parts.DescribeViews(p))
 	return err
 }
 

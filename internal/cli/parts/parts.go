@@ -28,6 +28,8 @@ func Command(a *cli.App) *cobra.Command {
 		Short: "List parts, or follow changes (--watch)",
 		Long: "List the newest parts or those of one serial, or follow changes with --watch. A part is one run: the\n" +
 			"frames of one measurement of a serial at one station. Simulated frames create no parts.\n\n" +
+			"VERDICT is STOPPED if the part's verdict is PASS, but the interlock refuses the part. The last column\n" +
+			"then begins with the reason, and 'assay interlock' gives the remedy.\n\n" +
 			"--json prints one part per line. If --limit cuts the list, the last line is {\"next_page_token\":\n" +
 			"\"...\"}: pass it to --page-token with the same filter for the next page. --watch prints {\"parts\":\n" +
 			"[...], \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the\n" +
@@ -37,6 +39,7 @@ func Command(a *cli.App) *cobra.Command {
 		Example: "  assay parts SN1\n" +
 			"  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n" +
 			"  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n" +
+			"  assay parts --lot LOT-7 --stopped\n" +
 			"  assay parts --watch --json --cursor 0",
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -102,6 +105,7 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
 	}
 	flags.StringVar(&filter.Field, "field", "", cli.FieldFilterHelp)
+	cli.RegisterStopped(flags, &filter.Stopped)
 }
 
 // partColumns returns the table columns that match the cells of partRow.
@@ -121,7 +125,7 @@ func partColumns() []cli.Column {
 func partRow(p *assayv1.Part) []string {
 	return []string{
 		cli.OrDash(p.GetSerial()),
-		cli.VerdictName(p.GetVerdict()),
+		cli.ShownVerdict(p.GetVerdict(), p.GetRefusal()),
 		p.GetLine() + "/" + p.GetStation(),
 		fmt.Sprint(p.GetRun()),
 		cli.FormatTime(p.GetFirstFrameAt().AsTime()),
@@ -149,7 +153,7 @@ func DescribeViews(p *assayv1.Part) string {
 	if p.GetReplaced() {
 		text += "; another run decides"
 	}
-	return text
+	return cli.WithRefusal(p.GetVerdict(), p.GetRefusal(), text)
 }
 
 func listParts(

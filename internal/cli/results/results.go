@@ -112,7 +112,8 @@ func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
 
 const resultsHelp = "List the newest results, show one by id, or follow changes with --watch. Simulated frames are\n" +
 	"excluded by default. In a cluster, any node shows the results of all nodes. SCORE is the highest\n" +
-	"recorded score, called or not; \"-\" means that none was recorded.\n\n" +
+	"recorded score, called or not; \"-\" means that none was recorded. VERDICT is STOPPED if the image\n" +
+	"passed, but the interlock refuses its part.\n\n" +
 	"With a SERIAL it lists the results of that part. If no part has exactly this serial, it lists the\n" +
 	"newest result of each serial that begins or ends with it, in upper or lower case. --serial is\n" +
 	"always exact.\n\n" +
@@ -249,17 +250,19 @@ func resultRow(r *assayv1.Result) []string {
 	if t := j.GetTimings().GetComputeInfer(); t != nil {
 		infer = cli.FormatMillis(t.AsDuration())
 	}
+	verdict := r.GetEffective().GetVerdict()
+	summary := cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()),
+		r.GetEffective().GetReason(), cli.WithoutLightingNote(j.GetDetail(), j.GetLightingNote()))
 	return []string{
 		r.GetId(),
 		cli.OrDash(r.GetFrame().GetSerial()),
-		cli.VerdictName(r.GetEffective().GetVerdict()),
+		cli.ShownVerdict(verdict, r.GetRefusal()),
 		scoreColumn(r),
 		cli.FormatTime(r.GetReceived().AsTime()),
 		infer,
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(),
 		imageColumn(r.GetImage()),
-		cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()),
-			r.GetEffective().GetReason(), cli.WithoutLightingNote(j.GetDetail(), j.GetLightingNote())),
+		cli.WithRefusal(verdict, r.GetRefusal(), summary),
 	}
 }
 

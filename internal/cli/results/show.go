@@ -59,6 +59,7 @@ func printResult(a *cli.App, r *assayv1.Result) error {
 		for _, row := range [][2]string{
 			{"frame", frame},
 			{"effective", strings.TrimSpace(effective)},
+			{"stopped", r.GetRefusal().GetDetail()},
 			{"serial", f.GetSerial()},
 			{"view", f.GetView()},
 			{"run", f.GetRunId()},

@@ -116,16 +116,15 @@ func (s *cfxSink) checkAndSend(ctx context.Context, run trace.Run) error {
 func (s *cfxSink) sendRun(ctx context.Context, run trace.Run, d interlock.Decision) error {
 	// Postpone the report if a passed part is blocked only temporarily, as after a database restore. There may be no
 	// event when the block ends, so a report sent now would never be corrected. Returning a refusalError causes a
-	// retry.
+	// retry. A suspect part is reported at once, because it gets another event when it is freed.
 	refusal := d.Refusal()
 	withheld := slices.Contains([]interlock.Refusal{
 		interlock.RefusalRestored,
 		interlock.RefusalInDoubt,
 		interlock.RefusalStopped,
-		interlock.RefusalSuspect,
 		interlock.RefusalSetup,
 	}, refusal)
-	if run.Verdict == inspection.Pass && !run.Replaced && withheld {
+	if run.Verdict == inspection.Pass && !run.Replaced && withheld && !d.IsSuspect() {
 		return refusalError{
 			fmt.Errorf("the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
 				refusal),

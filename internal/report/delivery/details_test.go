@@ -189,7 +189,7 @@ func TestCSVListsValuesOutsideTheirLimitsFirst(t *testing.T) {
 	e.Judgement.Defects = []inspection.Defect{{ID: 1, Class: inspection.ClassBelowLimit, Region: "bore", Called: true}}
 	e.Judgement.Defects[0].Value = &e.Judgement.Regions[1].Values[0]
 	commit(t, s, e)
-	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612,gap,0,mm,0.5,,\r\n"
+	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612,gap,0,mm,0.5,,,true,VERDICT,PART_DEFECTIVE\r\n"
 	if got := string(take(t, folder, "LOT.csv")); !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want it to end with %q", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -31,7 +32,7 @@ func TestAFieldStaysTextInAFile(t *testing.T) {
 		if format == destination.FormatCSV {
 			rows, err := csv.NewReader(bytes.NewReader(file)).ReadAll()
 			must(t, err)
-			must(t, json.Unmarshal([]byte(rows[1][len(rows[1])-1]), &part.Fields))
+			must(t, json.Unmarshal([]byte(rows[1][slices.Index(rows[0], "fields")]), &part.Fields))
 			lines++
 		} else {
 			must(t, protojson.Unmarshal(file, part))

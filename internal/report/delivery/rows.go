@@ -64,7 +64,12 @@ func writePart(w io.Writer, format string, run trace.Run, m *assayv1.Part, heade
 		{"master", run.IsChallengePart},
 	}, detailCells(m.GetDetails())...)
 	// One column contains all fields as a JSON object, because the header is written before their names are known.
-	return writeCSV(w, header, append(cells, cell{"fields", string(run.Fields)}))
+	cells = append(cells, cell{"fields", string(run.Fields)})
+	return writeCSV(w, header, append(cells,
+		cell{"stopped", m.GetStopped()},
+		cell{"refusal", m.GetRefusal().GetCode()},
+		cell{"problem", m.GetRefusal().GetProblem().GetCode()},
+	))
 }
 
 func detailCells(d *assayv1.PartDetails) []cell {

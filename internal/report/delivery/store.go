@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/store"
@@ -16,6 +18,26 @@ import (
 // SQLStore extends the node's store with the delivery state of each webhook, broker and folder: its cursor, its lease,
 // and its dead letters (undeliverable parts).
 type SQLStore struct{ *store.Store }
+
+// Events is like store.Store.Events, but each run says whether its part is stopped.
+func (s SQLStore) Events(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+	q trace.RunQuery,
+) ([]trace.Run, uint64, error) {
+	return s.WithRefusals().Events(ctx, cursor, wait, q)
+}
+
+// GetRun is like store.Store.GetRun, but the run says whether its part is stopped.
+func (s SQLStore) GetRun(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
+	return s.WithRefusals().GetRun(ctx, id)
+}
+
+// ListRuns is like store.Store.ListRuns, but each run says whether its part is stopped.
+func (s SQLStore) ListRuns(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
+	return s.WithRefusals().ListRuns(ctx, q)
+}
 
 // AlarmEvents delegates to monitor.SQLStore.AlarmEvents.
 func (s SQLStore) AlarmEvents(

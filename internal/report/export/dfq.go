@@ -44,6 +44,7 @@ type dfqCharacteristic struct {
 type dfqRow struct {
 	taken       time.Time
 	serial, lot string
+	refusal     *inspection.Refusal
 	// numbers contains the measured values, keyed by index into dfqPart.characteristics.
 	numbers map[int]float64
 }
@@ -101,7 +102,13 @@ func (e *Exporter) listFirstMeasurements(ctx context.Context, q inspection.Query
 }
 
 func (p *dfqPart) add(r inspection.Result) (values int) {
-	row := dfqRow{cmp.Or(r.Frame.LocalTime, r.Received).UTC(), r.Frame.Serial, r.Frame.Lot, map[int]float64{}}
+	row := dfqRow{
+		taken:   cmp.Or(r.Frame.LocalTime, r.Received).UTC(),
+		serial:  r.Frame.Serial,
+		lot:     r.Frame.Lot,
+		refusal: r.Refusal,
+		numbers: map[int]float64{},
+	}
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
 			if v.Number == nil || v.Name == inspection.ValueClassNumber { // A class's number is no measurement.
@@ -157,12 +164,23 @@ func (p *dfqPart) list(t *dfqText, first int) {
 			t.field(2, first+i, attribute)
 			t.field(4, first+i, row.taken.Format("02.01.2006/15:04:05"))
 			t.field(6, first+i, row.lot)
-			if t.fit(6, row.lot) != row.lot || t.fit(14, row.serial) != row.serial {
-				t.field(9, first+i, fmt.Sprintf("lot %s, serial %s", cmp.Or(row.lot, "-"), cmp.Or(row.serial, "-")))
-			}
+			t.field(9, first+i, row.note(t))
 			t.field(14, first+i, row.serial)
 		}
 	}
+}
+
+// note returns the free text of a measurement. It says whether the part is stopped, and has the lot and the serial if
+// their own fields are too short for them.
+func (row dfqRow) note(t *dfqText) string {
+	var notes []string
+	if row.refusal != nil {
+		notes = append(notes, "stopped "+row.refusal.Code)
+	}
+	if t.fit(6, row.lot) != row.lot || t.fit(14, row.serial) != row.serial {
+		notes = append(notes, "lot "+cmp.Or(row.lot, "-"), "serial "+cmp.Or(row.serial, "-"))
+	}
+	return strings.Join(notes, ", ")
 }
 
 // dfqLengths maps each text field's key to its maximum length in characters. The limits come from the Q-DAS database,

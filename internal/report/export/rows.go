@@ -35,6 +35,20 @@ type ownFields struct {
 
 func (f ownFields) fields() inspection.Fields { return inspection.Fields(f.Fields) }
 
+// stop holds the columns that say whether the interlock refuses the row's part.
+type stop struct {
+	Stopped bool   `column:"stopped"`
+	Refusal string `column:"refusal"`
+	Problem string `column:"problem"`
+}
+
+func stopOf(r *inspection.Refusal) stop {
+	if r == nil {
+		return stop{}
+	}
+	return stop{Stopped: true, Refusal: r.Code, Problem: string(r.Problem.Code)}
+}
+
 type partRow struct {
 	ID string `column:"part_id"`
 	origin
@@ -49,6 +63,9 @@ type partRow struct {
 	IsChallengePart bool      `column:"master"`
 	DecidedAt       time.Time `column:"decided_at"`
 	ownFields
+	stop
+	// OwnVerdict leaves out the findings of the part's other runs. The statistics count the run under it.
+	OwnVerdict string `column:"own_verdict"`
 }
 
 func newPartRow(run trace.Run, frames []inspection.Result) partRow {
@@ -62,6 +79,8 @@ func newPartRow(run trace.Run, frames []inspection.Result) partRow {
 		Replaced:        run.Replaced,
 		IsChallengePart: run.IsChallengePart,
 		ownFields:       ownFields{string(run.Fields)},
+		stop:            stopOf(run.Refusal),
+		OwnVerdict:      run.OwnVerdict().String(),
 		origin: origin{
 			run.First,
 			run.Line,
@@ -150,6 +169,7 @@ type resultRow struct {
 	Codes     string   `column:"codes_read"`
 	Expiry    string   `column:"expiry"`
 	ownFields
+	stop
 }
 
 type author struct {
@@ -175,6 +195,7 @@ func newResultRow(r inspection.Result) resultRow {
 		Device:      j.Device,
 		Expiry:      r.Frame.Expiry,
 		ownFields:   ownFields{string(r.Frame.Fields)},
+		stop:        stopOf(r.Refusal),
 	}
 	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
 		row.Called = new(len(j.Called()))
@@ -216,6 +237,7 @@ type valueRow struct {
 	Refused     bool `column:"refused"`
 	cell
 	ownFields
+	stop
 }
 
 // cell is a region's position in a grid of repeated regions. Both fields are nil if the region is not in a grid.
@@ -250,6 +272,7 @@ func eachValue(r inspection.Result, write func(valueRow) error) error {
 				Refused:     !accepted,
 				cell:        cellOf(g.Name),
 				ownFields:   ownFields{string(r.Frame.Fields)},
+				stop:        stopOf(r.Refusal),
 			}
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
@@ -292,6 +315,7 @@ type defectRow struct {
 	cell
 	Object *int `column:"object"`
 	ownFields
+	stop
 }
 
 // eachDefect writes a result's defects that match the selection and have the given class. An empty class means all.
@@ -317,6 +341,7 @@ func eachDefect(r inspection.Result, class string, selected selection, write fun
 			DecidedCode:  d.By.Code,
 			author:       author{d.By.Operator, d.By.At, d.By.Comment},
 			ownFields:    ownFields{string(r.Frame.Fields)},
+			stop:         stopOf(r.Refusal),
 		}
 		if d.Decision == "" {
 			row.Decision = string(inspection.TruthUndecided)

@@ -42,8 +42,9 @@ type xlsxEncoder struct {
 	cells  []any
 	styles []int // by column
 	rows   int
-	// fieldNames lists the plant's own fields whose columns follow the table's last one, which is "fields".
+	// fieldNames lists the plant's own fields whose columns follow the table's last one.
 	fieldNames []string
+	fieldsAt   int // fieldsAt is the index of the column "fields".
 }
 
 // newXLSX returns an encoder, which the caller must close.
@@ -62,6 +63,7 @@ func newXLSX(w io.Writer, columns []column, fieldNames []string) (*xlsxEncoder, 
 		loan:       scratch.NewLoan(dir.Path),
 		cells:      make([]any, len(columns)),
 		fieldNames: fieldNames,
+		fieldsAt:   slices.IndexFunc(columns, func(c column) bool { return c.name == "fields" }),
 	}
 	if err := e.writeHeader(columns); err != nil {
 		e.close()
@@ -111,7 +113,7 @@ func (e *xlsxEncoder) write(cells []any) error {
 		return errSheetFull
 	}
 	if len(e.fieldNames) > 0 {
-		object, _ := cells[len(cells)-1].(string)
+		object, _ := cells[e.fieldsAt].(string)
 		byName := inspection.Fields(object).Map()
 		cells = slices.Clip(cells)
 		for _, name := range e.fieldNames {

@@ -34,6 +34,7 @@ func TestOwnFieldsStayTextInEveryTable(t *testing.T) {
 	const fields = `{"cavity":"=1+1","note":"<b>\n007"}`
 	r := inspection.Result{
 		Frame: inspection.Frame{Fields: fields, Serial: "A\x1dB"},
+		Refusal: &inspection.Refusal{Code: "SUSPECT", Problem: inspection.Problem{Code: "PART_SUSPECT"}},
 		Judgements: []inspection.Judgement{{
 			Defects: []inspection.Defect{{Called: true}},
 			Regions: []inspection.RegionResult{{Values: []inspection.Value{{Name: "width"}}}},
@@ -46,12 +47,16 @@ func TestOwnFieldsStayTextInEveryTable(t *testing.T) {
 			return &out
 		}
 		rows := must(must(excelize.OpenReader(export("xlsx"))).GetRows(sheetName))
-		got := slices.Concat(rows[0][len(rows[0])-3:], rows[1][len(rows[1])-3:])
-		want := []string{"fields", "field.cavity", "field.note", fields, "=1+1", "<b>\n007"}
+		got := slices.Concat(rows[0][len(rows[0])-6:], rows[1][len(rows[1])-6:])
+		want := []string{
+			"fields", "stopped", "refusal", "problem", "field.cavity", "field.note",
+			fields, "TRUE", "SUSPECT", "PART_SUSPECT", "=1+1", "<b>\n007",
+		}
 		if !slices.Equal(got, want) || !slices.Contains(rows[1], "A␝B") {
 			t.Errorf("%s: got %q", table, rows)
 		}
-		if row := must(csv.NewReader(export("csv")).ReadAll())[1]; row[len(row)-1] != fields {
+		row := must(csv.NewReader(export("csv")).ReadAll())[1]
+		if !slices.Equal(row[len(row)-4:], []string{fields, "true", "SUSPECT", "PART_SUSPECT"}) {
 			t.Errorf("%s: the CSV has %q", table, row)
 		}
 	}

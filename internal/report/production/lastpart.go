@@ -60,8 +60,12 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	if last.newest == nil {
 		return m, nil
 	}
+	run := last.decision.Run()
+	if run != nil {
+		last.newest.Refusal = run.Refusal
+	}
 	m.Frame = proto.FromResult(*last.newest)
-	if run := last.decision.Run(); run != nil {
+	if run != nil {
 		m.Serial = run.Serial
 		if last.newest.Effective.Verdict == inspection.Pass && run.OwnVerdict() != inspection.Pass {
 			if m.Frame, err = s.strictestFrame(ctx, run); err != nil {
@@ -224,6 +228,7 @@ func (s handlers) strictestFrame(ctx context.Context, run *trace.Run) (*assayv1.
 			return nil, err
 		}
 		if result.Effective.Verdict == verdict || i == 0 {
+			result.Refusal = run.Refusal
 			return proto.FromResult(result), nil
 		}
 	}

@@ -36,7 +36,7 @@ func (s handlers) ListLostParts(
 			inspection.ErrInvalid,
 		)
 	}
-	page, err := s.store.ListLostParts(ctx, q, stats.Loss(r.GetReason()), r.GetNamed())
+	page, err := s.store.WithRefusals().ListLostParts(ctx, q, stats.Loss(r.GetReason()), r.GetNamed())
 	if err != nil {
 		return nil, err
 	}

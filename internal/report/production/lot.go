@@ -79,7 +79,16 @@ func (s handlers) GetLot(ctx context.Context, r *assayv1.GetLotRequest) (*assayv
 			inspection.ErrNotFound,
 		)
 	}
-	m := &assayv1.Lot{}
+	obstacles, err := s.store.ReadLotObstacles(ctx, r.GetLine(), r.GetLot())
+	if err != nil {
+		return nil, err
+	}
+	m := &assayv1.Lot{
+		MayShip:           obstacles == store.LotObstacles{},
+		StoppedParts:      uint32(obstacles.Stopped),
+		UnknownParts:      uint32(obstacles.Unknown),
+		UnobservedPeriods: uint32(obstacles.Unobserved),
+	}
 	challenges := map[int64]trace.ChallengeEvent{}
 	for _, revision := range found {
 		m.Revisions = append(m.Revisions, &assayv1.LotRevision{
