@@ -107,6 +107,7 @@ func (c *cell) work(round []operation) {
 		for _, s := range c.stations {
 			if serial := c.serial(op.part); len(s.runs[serial]) > 0 {
 				c.ask(op.node, s, serial)
+				c.compareReaders(op.node, s, serial)
 			}
 		}
 		if op.action != inspectAction {

@@ -86,7 +86,11 @@ type failure struct {
 func (f *failure) Error() string { return f.promise + ": " + f.detail }
 
 // totals counts the operations and answers of all scenarios in this process.
-var totals struct{ operations, answers, yeses, excused, calls, passedCalls, callsToLostNodes atomic.Int64 }
+var totals struct {
+	operations, answers, yeses, excused, calls, passedCalls, callsToLostNodes atomic.Int64
+
+	comparisons atomic.Int64 // comparisons counts how often all readers were compared with the interlock.
+}
 
 // play runs a scenario on a new simulated plant, and returns the first failure or nil. After a failure, it saves the
 // logs in the directory `logs`.

@@ -62,6 +62,10 @@ func simulate(t *testing.T, seeds ...uint64) {
 		totals.operations.Load(), totals.answers.Load(), totals.yeses.Load(), totals.excused.Load())
 	t.Logf("%d images were sent in unary calls, and %d of them passed; %d calls went to a node with a fault",
 		totals.calls.Load(), totals.passedCalls.Load(), totals.callsToLostNodes.Load())
+	t.Logf("all readers agreed with the interlock %d times", totals.comparisons.Load())
+	if !t.Failed() && totals.comparisons.Load() == 0 {
+		t.Error("no reader was compared with the interlock")
+	}
 	if !t.Failed() && totals.passedCalls.Load() == 0 {
 		t.Error("no unary call passed, so the oracle has checked none")
 	}
