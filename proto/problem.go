@@ -32,7 +32,11 @@ func fromRefusal(r *inspection.Refusal) *assayv1.PartRefusal {
 	if r == nil {
 		return nil
 	}
-	return &assayv1.PartRefusal{Code: r.Code, Problem: FromProblem(r.Problem), Detail: strings.ToValidUTF8(r.Detail, "?")}
+	return &assayv1.PartRefusal{
+		Code:    r.Code,
+		Problem: FromProblem(r.Problem),
+		Detail:  strings.ToValidUTF8(r.Detail, "?"),
+	}
 }
 
 func toRefusal(m *assayv1.PartRefusal) *inspection.Refusal {

@@ -270,8 +270,8 @@ type RunQuery struct {
 	Verdicts  []inspection.Verdict `json:"Verdicts"`
 	// Field selects the runs that have one of the plant's fields. See inspection.ParseFieldFilter.
 	Field inspection.Fields `json:"Field,omitempty"`
-	// Stopped, if set, selects the runs that have a Refusal, or those that have none. If it is true, a list has one run of
-	// each part at each station, and only runs that the statistics count.
+	// Stopped, if set, selects the runs that have a Refusal, or those that have none. If it is true, a list has one run
+	// of each part at each station, and only runs that the statistics count.
 	Stopped *bool `json:"Stopped,omitempty"`
 	// From and To select runs by the arrival time of their first frame. From is inclusive and To is exclusive.
 	From time.Time `json:"From"`

@@ -122,7 +122,8 @@ func (d Decision) Run() *trace.Run { return d.run }
 // decide allows a part only if every rule is satisfied. A rule that could not be checked also refuses the part, but the
 // reason given is that of the first rule that definitely refuses.
 func decide(e evidence) Decision {
-	d := Decision{allowed: true, run: e.Run, suspect: e.Suspect.Refuses(), separable: e.Run != nil && len(e.Run.Inherited) == 0}
+	d := Decision{allowed: true, run: e.Run, separable: e.Run != nil && len(e.Run.Inherited) == 0}
+	d.suspect = e.Suspect.Refuses()
 	for _, r := range rules {
 		fact := r.check(e)
 		if fact.state == stateClear {

@@ -42,8 +42,8 @@ type Dialect interface {
 	StringTable(list, alias string) string
 	// JSONInteger returns an expression that extracts the integer at key from a JSON column.
 	JSONInteger(column, key string) string
-	// JSONAggregate returns an expression that applies an aggregate, such as min, to the integer at key in each object of
-	// the array `list` in a JSON column. The result is NULL if there is no such object.
+	// JSONAggregate returns an expression that applies an aggregate, such as min, to the integer at key in each object
+	// of the array `list` in a JSON column. The result is NULL if there is no such object.
 	JSONAggregate(aggregate, column, list, key string) string
 }
 

@@ -120,7 +120,8 @@ func (s *Store) ReadLotObstacles(ctx context.Context, line, lot string) (o LotOb
 		lot, line)
 	var unobserved stats.Unobserved
 	always := stats.Query{Line: line, Lot: lot, From: time.Unix(0, 0), To: time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC)}
-	// Count the waiting runs first. In the other order, a run that ends between the two reads would be in neither count.
+	// Count the waiting runs first. In the other order, a run that ends between the two reads would be in neither
+	// count.
 	err = s.DB().Search(ctx, func(ctx context.Context, q Querier) error {
 		return append(readUnobserved(always, &unobserved), unknown.oneInto(&o.Unknown)).run(ctx, q)
 	})

@@ -151,7 +151,11 @@ func (s *Store) stoppedRunFilter(ctx context.Context, q trace.RunQuery) (*filter
 
 // newestOfEachPart leaves out each run whose part has a newer run at the same station that also matches q. That run
 // may be on another page.
-func (s *Store) newestOfEachPart(ctx context.Context, q trace.RunQuery, runs []trace.Run) (newest []trace.Run, _ error) {
+func (s *Store) newestOfEachPart(
+	ctx context.Context,
+	q trace.RunQuery,
+	runs []trace.Run,
+) (newest []trace.Run, _ error) {
 	policy := s.w.rules.Load().Findings
 	limit := 1
 	if policy.SerialsPerProduct {

@@ -23,7 +23,8 @@ type refusalReading struct {
 	nodes            clusterState
 	hasNodeDoubts    bool
 	openContainments int
-	// openStops remembers the stops that are still in force, because they refuse every run of their station and recipes.
+	// openStops remembers the stops that are still in force, because they refuse every run of their station and
+	// recipes.
 	openStops map[stoppedRecipes]storedStop
 }
 
@@ -140,7 +141,8 @@ func (r *refusalReading) decidingRun(ctx context.Context, replaced *runRow) (*ru
 		return latest, err
 	}
 	// Another product's part has taken over the serial, so this part's own last run decides.
-	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND p.views <> '[]' ORDER BY p.began DESC LIMIT $4"
+	from := d.Indexed("parts p", "parts_serial") + hasStationSerial +
+		" AND p.views <> '[]' ORDER BY p.began DESC LIMIT $4"
 	runs, err := selectRuns(from, at.serial, at.line, at.station, maxUnresolvedPerProduct).All(ctx, r.q)
 	last := replaced
 	if i := slices.IndexFunc(runs, func(run *runRow) bool { return policy.SamePart(&replaced.Run, &run.Run) }); i >= 0 {

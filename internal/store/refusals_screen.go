@@ -95,7 +95,8 @@ func (r *refusalReading) mayRefuse(sel *filterSQL) string {
 		terms = append(terms, d.InStrings("(p.line || '/' || p.station)", sel.addArg(JSONList(inSetup))))
 	}
 	if len(r.challengeParts) > 0 {
-		terms = append(terms, d.InStrings("p.serial", sel.addArg(JSONList(slices.Collect(maps.Keys(r.challengeParts))))))
+		serials := JSONList(slices.Collect(maps.Keys(r.challengeParts)))
+		terms = append(terms, d.InStrings("p.serial", sel.addArg(serials)))
 	}
 	for _, text := range r.rules.NoRead {
 		terms = append(terms, "upper(p.serial) LIKE "+sel.addArg(noReadPattern(text)))

@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// askEverywhere asks the interlock about a part on the line L1, and returns an error if a list gives another answer. The
-// tests of the interlock's rules use it, so that each of their cases also tests the lists.
+// askEverywhere asks the interlock about a part on the line L1, and returns an error if a list gives another answer.
+// The tests of the interlock's rules use it, so that each of their cases also tests the lists.
 func askEverywhere(s *store.Store, station, serial string) (d interlock.Decision, err error) {
 	for range 3 { // In a cluster, the answer may change between two reads.
 		if d, err = interlocktest.Ask(background, s, "L1", station, serial); err != nil {

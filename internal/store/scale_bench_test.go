@@ -167,7 +167,8 @@ var scaleQueries = []struct {
 		return len(page.Results) == inspection.DefaultLimit && len(page.Results[0].Judgements) == 1, err
 	}},
 	{"parts with stopped", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
-		page, err := s.WithRefusals().ListRuns(ctx, trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
+		q := trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)}
+		page, err := s.WithRefusals().ListRuns(ctx, q)
 		return slices.ContainsFunc(page.Runs, func(run trace.Run) bool { return run.Refusal != nil }), err
 	}},
 	{"results with stopped", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {

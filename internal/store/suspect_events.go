@@ -31,14 +31,14 @@ const (
 type suspectProgress struct {
 	// Ranges are the suspect ranges that were not freed when they were last read.
 	Ranges []sweep `json:"ranges,omitempty"`
-	// Stops has the revision at which each stopped station was first seen, by LINE/STATION.
+	// Stops has a sweep for each stopped station, by LINE/STATION. It begins where the stop was first seen.
 	Stops map[string]sweep `json:"stops,omitempty"`
 	// Due lists the sweeps that are not finished, in their order.
 	Due []sweep `json:"due,omitempty"`
 }
 
-// sweep is a pass over some runs of a station, which publishes their parts. It is either about a suspect range, or about
-// the runs that were published during a stop.
+// sweep is a pass over some runs of a station, which publishes their parts. It is either about a suspect range, or
+// about the runs that were published during a stop.
 type sweep struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`

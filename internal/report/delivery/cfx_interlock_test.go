@@ -62,8 +62,8 @@ func failChallengeAfter(t *testing.T, serial string, isProven bool) (deadLetters
 	return fmt.Sprint(withheld)
 }
 
-// A CFX message must not report a part as Passed if the station has since failed a challenge. A suspect part is reported
-// at once, as an error. For an earlier part no further event is certain, so its message waits.
+// A CFX message must not report a part as Passed if the station has since failed a challenge. A suspect part is
+// reported at once, as an error. For an earlier part no further event is certain, so its message waits.
 func TestDelayedCFXMessageWithholdsPassedAtAStoppedStation(t *testing.T) {
 	for name, serial := range map[string]string{"with a serial": "SN-1", "without a serial": ""} {
 		t.Run(name, func(t *testing.T) {

@@ -175,8 +175,8 @@ func (r reading) readCSV(request *assayv1.ExportRequest) ([][]string, error) {
 	return csv.NewReader(strings.NewReader(strings.TrimPrefix(file.String(), "\ufeff"))).ReadAll()
 }
 
-// counts checks that the statistics and the lot report count the parts that the drill-down lists, and that these include
-// the part if it is stopped.
+// counts checks that the statistics and the lot report count the parts that the drill-down lists, and that these
+// include the part if it is stopped.
 func (r reading) counts() error {
 	p := r.part
 	if p.GetMaster() || !p.GetComplete() && !p.GetClosed() || p.GetLot() == "" {
