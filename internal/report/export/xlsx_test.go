@@ -33,7 +33,7 @@ func TestTableBeyondASheetIsRefusedBeforeItsFirstByte(t *testing.T) {
 func TestOwnFieldsStayTextInEveryTable(t *testing.T) {
 	const fields = `{"cavity":"=1+1","note":"<b>\n007"}`
 	r := inspection.Result{
-		Frame: inspection.Frame{Fields: fields, Serial: "A\x1dB"},
+		Frame:   inspection.Frame{Fields: fields, Serial: "A\x1dB"},
 		Refusal: &inspection.Refusal{Code: "SUSPECT", Problem: inspection.Problem{Code: "PART_SUSPECT"}},
 		Judgements: []inspection.Judgement{{
 			Defects: []inspection.Defect{{Called: true}},
