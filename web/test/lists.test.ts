@@ -18,6 +18,17 @@ test('any serial survives a link, and an unescaped plus stays one', () => {
   )
 })
 
+test('the interlock filter goes to the node, and also sorts out what the stream brings', () => {
+  const stopped = toReviewItem(result('a', 1, 0, { stopped: true }))
+  const clear = toReviewItem(result('b', 2, 1))
+  const select = (interlock: string) => [
+    `${toApiFilter({ interlock })}`,
+    ...[stopped, clear].filter((it) => matchesLocalFilter(it, { interlock })).map((it) => it.id),
+  ]
+  expect(select('stopped')).toEqual(['stopped=true', 'a'])
+  expect(select('clear')).toEqual(['stopped=false', 'b'])
+})
+
 test("a day is the plant's, also where the clocks change", () => {
   setPlantZone('Europe/Berlin')
   expect([...toApiFilter({ day: '2026-03-29' }).values()]).toEqual([

@@ -42,6 +42,24 @@ async function openStore(
   return store
 }
 
+test('a stop that begins without a new revision reaches the list, unless its answer was overtaken', async () => {
+  const results = [result('a', 1)]
+  const node = createFakeNode(results)
+  const store = await openStore(node)
+  const isStopped = () => store.getSnapshot().queue.items[0].result.stopped
+
+  results[0] = { ...results[0], stopped: true }
+  const overtaken = store.refreshStop('a')
+  store.dispatch({ type: 'resultStreamed', result: result('a', 1) })
+  await overtaken
+  await settle()
+  expect(isStopped()).toBe(false)
+
+  await store.refreshStop('a')
+  await settle()
+  expect(isStopped()).toBe(true)
+})
+
 test('a decision shows at once and advances; undo returns to earlier items, also after a reload', async () => {
   const node = createFakeNode([result('a', 1, 2), result('b', 2, 1)])
   const local = memoryStorage()

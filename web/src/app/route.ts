@@ -23,6 +23,7 @@ export const filterNames = [
   'from',
   'to',
   'verdict',
+  'interlock',
   'decision',
   'view',
   'reference',
@@ -93,6 +94,9 @@ function midnight(day: string, days: number): string {
   return Number.isNaN(date.getTime()) ? day : fromLocalTime(date.toISOString().slice(0, 16))
 }
 
+/** The node's parameter `stopped` for each value of the filter `interlock`. It refuses any other value. */
+const stoppedParameter: Params = { stopped: 'true', clear: 'false' }
+
 /** A filter as parameters of GET /v1/results. matchesLocalFilter applies the criteria that the node cannot. */
 export function toApiFilter(filter: Filter): URLSearchParams {
   const params = {
@@ -108,8 +112,9 @@ export function toApiFilter(filter: Filter): URLSearchParams {
     products: filter.challengeParts === 'none' || undefined,
   } satisfies Query<'GET /v1/results'>
   const verdicts = filter.verdict?.split(',').map((v) => ['verdict', v]) ?? []
+  const stopped = stoppedParameter[filter.interlock ?? ''] ?? filter.interlock
   return new URLSearchParams(
-    [...Object.entries(params), ...verdicts].flatMap(([name, value]) =>
+    [...Object.entries({ ...params, stopped }), ...verdicts].flatMap(([name, value]) =>
       value ? [[name, `${value}`]] : [],
     ),
   )

@@ -2,7 +2,9 @@ import { useEffect, useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { formatClock } from '../i18n/time.ts'
 import { toReviewItem, type ReviewItem } from '../state/item.ts'
+import { stopOf } from '../state/stop.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
+import { markStopped, PartBadge } from '../ui/stops.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import type { Box, Result } from '../wire.gen.ts'
 import { listPreviousResults, listSameSerial } from './api.ts'
@@ -74,7 +76,7 @@ function SameLocations({ locations }: { locations: Location[] }) {
       </p>
       <ul className="comparisons">
         {locations.map(({ item, box, called }) => (
-          <li key={item.id} title={item.result.frame?.serial}>
+          <li key={item.id} title={item.result.frame?.serial} {...markStopped(stopOf(item.result))}>
             <Thumbnail item={item} box={box} />
             <VerdictBadge verdict={called ? 'FAIL' : 'PASS'}>
               {called ? t.calledToo : t.clean}
@@ -94,7 +96,7 @@ function SameSerialResult({ other, item, box }: Props & { other: Result }) {
   return (
     <li>
       <Thumbnail item={otherItem} box={location?.box} />
-      <VerdictBadge verdict={otherItem.verdict} />
+      <PartBadge result={other} />
       <span className="muted">
         {other.frame?.view} {time}
       </span>

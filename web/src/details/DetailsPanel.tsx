@@ -11,6 +11,7 @@ import {
   type Texts,
 } from '../i18n/index.ts'
 import { formatCameraSettings } from '../problems/pageWords.ts'
+import { useCurrentStop } from '../review/useCurrentStop.ts'
 import { isRealBudget } from '../state/budget.ts'
 import {
   activeDispositions,
@@ -21,11 +22,13 @@ import {
   type ReviewItem,
 } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
+import { stopOf } from '../state/stop.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { Fold } from '../ui/Fold.tsx'
 import { PlantFields } from '../ui/PlantFields.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
+import { markStopped } from '../ui/stops.tsx'
 import { locatedPose } from '../viewer/pose.ts'
 import type { ClassRule, Result } from '../wire.gen.ts'
 import { CollectButton } from './CollectButton.tsx'
@@ -37,6 +40,7 @@ import { LightingWarning } from './LightingWarning.tsx'
 import { CauseText } from './Reasons.tsx'
 import { RegionList, ValueBars } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
+import { StopNotice } from './StopNotice.tsx'
 import { formatExpected } from './values.ts'
 
 interface Props {
@@ -49,6 +53,7 @@ interface Props {
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex, isBrief }: Props) {
   const { t, store, snapshot } = useApp()
+  useCurrentStop(item.id)
   const defect = item.defects.at(defectIndex)
   const cause = causeOf(item.result)
   const isUnmeasured = item.defects.some((it) => it.class === 'edge_not_found')
@@ -62,7 +67,9 @@ export function DetailsPanel({ item, defectIndex, isBrief }: Props) {
       // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
       tabIndex={0}
       aria-label={t.verdictReason(t.verdicts[item.verdict])}
+      {...markStopped(stopOf(item.result))}
     >
+      {(!isBrief || item.verdict === 'PASS') && <StopNotice item={item} />}
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
       {snapshot.finishedByOthers.length > 0 && (
         <StatusHint>{t.finishedBy(namesOf(item, snapshot.finishedByOthers))}</StatusHint>

@@ -3,10 +3,13 @@ import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { href, navigate } from '../app/route.ts'
 import { ItemStatus } from '../review/QueueList.tsx'
+import { useCurrentStop } from '../review/useCurrentStop.ts'
 import { minViewingTime } from '../state/display.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
+import { stopOf } from '../state/stop.ts'
 import { findOpenDialog } from '../ui/Dialog.tsx'
+import { markStopped, StopLine } from '../ui/stops.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { usePendingImage } from '../viewer/useImage.ts'
 import { maxTiles, tileKey } from './selection.ts'
@@ -25,13 +28,19 @@ export function PartCard({ item, span, selected, onToggle, onSeen }: Props) {
   const { t, snapshot, store } = useApp()
   const { scope } = snapshot
   usePendingImage(item)
+  useCurrentStop(item.id)
+  const stop = stopOf(item.result)
   const serial = item.result.frame?.serial || t.noSerial
   const note = store.decisionsOf(item).whole?.comment
   const singleViewParams = { ...scope.filter, id: item.id }
   const isDone = scope.list !== 'results' && !store.needsReview(item)
   const defects = item.defects.length ? item.defects.slice(0, maxTiles) : [undefined]
   return (
-    <div className={isDone ? 'part-card done' : 'part-card'} style={{ gridColumn: `span ${span}` }}>
+    <div
+      className={isDone ? 'part-card done' : 'part-card'}
+      style={{ gridColumn: `span ${span}` }}
+      {...markStopped(stop)}
+    >
       <button
         aria-pressed={onToggle && selected}
         style={{ gridTemplateColumns: `repeat(${span}, minmax(0, 1fr))` }}
@@ -59,6 +68,7 @@ export function PartCard({ item, span, selected, onToggle, onSeen }: Props) {
           <ItemStatus item={item} />
           <Maximize2 className="end" size={14} />
         </span>
+        <StopLine stop={stop} />
         {note && <q>{note}</q>}
       </a>
     </div>

@@ -2,6 +2,7 @@
 import type { StandingFinding } from '../wire.gen.ts'
 import { causes } from './causes.en.ts'
 import { byValue, count } from './helpers.ts'
+import { stops } from './stops.en.ts'
 
 /** part is the recipe's noun. Plurals say "parts", because a list may mix products. */
 export const en = (part: string) => ({
@@ -423,6 +424,8 @@ export const en = (part: string) => ({
   to: 'Until',
   time: 'Time',
   verdict: 'Verdict',
+  interlock: 'Interlock',
+  interlockAnswers: byValue({ stopped: 'Stopped', clear: 'Not stopped' }),
   decision: 'Decision',
   decisions: {
     undecided: 'Undecided',
@@ -462,6 +465,15 @@ export const en = (part: string) => ({
     `Inspect the ${part} again. It needs no repair for that.`,
 
   goodImage: 'Good image',
+  stop: {
+    title: 'Stopped',
+    because: (reason: string) => `Stopped: ${reason}`,
+    at: (reason: string, station: string) => `${reason} at ${station}`,
+    reasons: stops,
+    otherReason: 'refused by the interlock',
+    count: (n: string) => `${n} stopped now`,
+    none: 'No part is stopped.',
+  },
   standingFinding: ({ kind, run, view, line, station, serial }: StandingFinding) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: 'is on hold',
@@ -615,6 +627,8 @@ export const en = (part: string) => ({
     afterReview: 'Yield after review',
     undecidedParts: (n: string) => `${n} undecided`,
     freedBad: (n: string) => `${n} of them freed by a person`,
+    byInterlock: 'refused by the interlock',
+    tooManyToCount: 'choose a shorter period',
     foundByPeople: 'found in review so far',
     late: (n: string) => `${n} too late`,
     by: {
@@ -838,14 +852,15 @@ export const en = (part: string) => ({
     leave: 'Leave the run screen',
     fullScreen: 'Full screen',
     fault: 'Error',
-    notPassed: 'Not passed',
+    goodHere: 'Good here',
+    withDefect: (reason: string, defect: string) => `${reason} (${defect})`,
     noNode: 'The node does not answer.',
     setup: 'The station is in setup mode.',
     image: 'The last image',
     noImage: 'No image is kept',
     shift: 'This shift',
     total: 'Total',
-    rejects: 'Last parts that did not pass',
+    rejects: 'Last stopped parts',
     someValues: (shown: number, all: number) => `${shown} of ${all} values`,
     andMore: (defect: string, n: number) => `${defect}, and ${n} more like it`,
     noRejects: 'None in this shift',
@@ -881,6 +896,7 @@ export const en = (part: string) => ({
       mixed_parts: 'Images of different parts or products',
       judged_bad: 'Passed, but judged bad',
       held: 'Passed, but put on hold',
+      part_stopped: 'Stopped now',
       good_stopped: 'Good parts stopped',
       bad_passed: 'Bad parts passed',
     }),
@@ -929,6 +945,19 @@ export const en = (part: string) => ({
     titleOf: (lot: string, line: string) => `Lot ${lot} on line ${line}`,
     lot: 'Lot',
     open: 'Open',
+    shipping: 'May this lot ship?',
+    mayShip: {
+      PASS: 'This lot may ship',
+      FAIL: 'This lot may not ship',
+      UNDETERMINED: 'It is not known whether this lot may ship',
+    },
+    nothingAgainst: 'No part is stopped or unknown, and there is no unobserved period.',
+    stoppedParts: (n: number) => `The interlock refuses ${count(n, 'part')}.`,
+    unknownParts: (n: number) =>
+      `The state of ${count(n, 'part')} is unknown, because an image is still awaited or was lost.`,
+    unobservedPeriods: (n: number) =>
+      `Parts may have passed unseen in ${count(n, 'unobserved period')}.`,
+    allStopped: 'Show all stopped parts',
     counts: 'Counts',
     revisions: 'Products and models',
     model: 'Model',

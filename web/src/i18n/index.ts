@@ -1,6 +1,7 @@
 // Chooses the texts of a language, and formats values in it.
 import { parseCell } from '../state/cell.ts'
 import { parseKind } from '../state/kind.ts'
+import type { Stop } from '../state/stop.ts'
 import { membersOf } from '../state/versions.ts'
 import type { ModelRef, Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
@@ -69,6 +70,13 @@ export function valueName(name: string, t: Texts): string {
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name
+
+/** Why a part is stopped, in a few words. It names the station at which the reason arose, if that is another one. */
+export function stopLabel({ code = '', params }: Stop, t: Texts): string {
+  const reasons: Record<string, string | undefined> = t.stop.reasons
+  const reason = reasons[code] ?? t.stop.otherReason
+  return params?.origin_station ? t.stop.at(reason, params.origin_station) : reason
+}
 
 /** A model's label in words: "gum@1" becomes "gum, version 1". */
 export function modelTitle(label: string, t: Texts): string {

@@ -1,4 +1,5 @@
 import { causes } from './causes.zh.ts'
+import { stops } from './stops.zh.ts'
 import type { Texts } from './en.ts'
 
 export const zh = (part: string): Texts => ({
@@ -395,6 +396,8 @@ export const zh = (part: string): Texts => ({
   class: '类别',
   challengeParts: '点检件',
   leftOut: '不含',
+  interlock: '联锁',
+  interlockAnswers: { stopped: '已拦下', clear: '未拦下' },
   day: '日期',
   from: '开始时间',
   to: '结束时间',
@@ -432,6 +435,15 @@ export const zh = (part: string): Texts => ({
   mismatched: `读到的码与预告的不符，图像中可能是另一个${part}。请重新检测此${part}，无需为此维修。`,
 
   goodImage: '图像合格',
+  stop: {
+    title: '已拦下',
+    because: (reason) => `已拦下：${reason}`,
+    at: (reason, station) => `${reason}（工位 ${station}）`,
+    reasons: stops,
+    otherReason: '联锁不放行',
+    count: (n) => `当前拦下 ${n} 件`,
+    none: '没有被拦下的工件。',
+  },
   standingFinding: ({ kind, run, view, line, station, serial }) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: '已被扣留',
@@ -575,6 +587,8 @@ export const zh = (part: string): Texts => ({
     afterReview: '复判后良率',
     undecidedParts: (n) => `${n} 件待定`,
     freedBad: (n) => `其中 ${n} 件由人工放行`,
+    byInterlock: '联锁不放行',
+    tooManyToCount: '请选择较短的时段',
     foundByPeople: '目前经复判发现',
     late: (n) => `${n} 次超时`,
     by: {
@@ -780,14 +794,15 @@ export const zh = (part: string): Texts => ({
     leave: '退出运行画面',
     fullScreen: '全屏',
     fault: '故障',
-    notPassed: '未通过',
+    goodHere: '本工位合格',
+    withDefect: (reason, defect) => `${reason}，${defect}`,
     noNode: '节点无响应。',
     setup: '工位处于调试模式。',
     image: '最新图像',
     noImage: '未保存图像',
     shift: '本班次',
     total: '总数',
-    rejects: '最近未通过的工件',
+    rejects: '最近被拦下的工件',
     someValues: (shown, all) => `${all} 个测量值中的 ${shown} 个`,
     andMore: (defect, n) => `${defect}，另有 ${n} 处同类缺陷`,
     noRejects: '本班次没有',
@@ -822,6 +837,7 @@ export const zh = (part: string): Texts => ({
       mixed_parts: '图像来自不同的工件或产品',
       judged_bad: '检测合格，但被判为不良',
       held: '检测合格，但被扣留',
+      part_stopped: '当前被拦下',
       good_stopped: '被拦下的良品',
       bad_passed: '被放行的不良品',
     },
@@ -869,6 +885,17 @@ export const zh = (part: string): Texts => ({
     titleOf: (lot, line) => `产线 ${line} 的批次 ${lot}`,
     lot: '批次',
     open: '打开',
+    shipping: '此批次可以发货吗？',
+    mayShip: {
+      PASS: '此批次可以发货',
+      FAIL: '此批次不可发货',
+      UNDETERMINED: '无法确定此批次能否发货',
+    },
+    nothingAgainst: '没有被拦下或状态未知的工件，也没有未监视时段。',
+    stoppedParts: (n) => `联锁不放行 ${n} 个工件。`,
+    unknownParts: (n) => `有 ${n} 个工件状态未知，因为图像尚未到达或已丢失。`,
+    unobservedPeriods: (n) => `在 ${n} 个未监视时段内，可能有工件未经检测就通过。`,
+    allStopped: '查看全部被拦下的工件',
     counts: '数量',
     revisions: '产品与模型',
     model: '模型',

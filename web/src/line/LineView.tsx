@@ -85,7 +85,7 @@ function Overview({ data, identity }: { data: LineData; identity: ViewProps['ide
   return (
     <>
       <Totals
-        figures={data.samples.total}
+        figures={data.total}
         filter={data.filter}
         recipes={data.recipes}
         previous={{ title: t.statistics.previous[data.period], figures: data.previous.total }}

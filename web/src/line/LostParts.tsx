@@ -1,17 +1,18 @@
-// The parts that were lost for one reason.
+// The parts that were lost for one reason, or those that are stopped now.
 import { ChevronLeft } from 'lucide-react'
-import { call, nonEmpty } from '../api/routes.ts'
+import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, navigate, type Params } from '../app/route.ts'
 import { causeLabel, causeOf, describeCause } from '../details/explanation.ts'
 import { useShownRecords } from '../export/shown.ts'
 import { formatDateTime } from '../i18n/index.ts'
 import { toReviewItem } from '../state/item.ts'
-import { VerdictBadge } from '../ui/badges.tsx'
+import { stopOf } from '../state/stop.ts'
 import { usePolled } from '../ui/hooks.ts'
+import { ImageBadge, markStopped, StopLine } from '../ui/stops.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import type { Result } from '../wire.gen.ts'
-import { recipesIn } from './api.ts'
+import { listLostParts, recipesIn, stoppedReason } from './api.ts'
 import { useLossLabel } from './Losses.tsx'
 
 /** Milliseconds. */
@@ -19,9 +20,9 @@ const pollInterval = 60_000
 const pageSize = 48
 
 async function loadLostParts({ reason, line, station, lot, from, to, page }: Params) {
-  const query = { reason, line, station, lot, from, to, page_size: pageSize, page_token: page }
+  const query = { reason, line, station, lot, from, to, page_token: page, named: true }
   const [parts, { recipes }] = await Promise.all([
-    call('GET /v1/lost-parts', { query: { ...nonEmpty(query), named: true } }),
+    listLostParts(query, pageSize),
     call('GET /v1/recipes'),
   ])
   const shown = recipesIn(
@@ -65,7 +66,7 @@ export function LostParts({ params }: { params: Params }) {
       )}
       {!value && !error && <p role="status">{t.loading}</p>}
       {value?.frames.length === 0 && !value.nextPageToken && (
-        <p className="muted">{t.losses.gone}</p>
+        <p className="muted">{reason === stoppedReason ? t.stop.none : t.losses.gone}</p>
       )}
       <ul className="line-lost-parts">
         {value?.frames.map((result) => (
@@ -82,8 +83,9 @@ function LostPart({ result }: { result: Result }) {
   const item = toReviewItem(result)
   const { line, station } = result.key
   const serial = result.frame?.serial
+  const stop = stopOf(result)
   return (
-    <li className="line-card">
+    <li className="line-card" {...markStopped(stop)}>
       <a href={href('results', { line, station, serial, id: result.id })} title={t.openPart}>
         {result.image?.state === 'IMAGE_STATE_KEPT' ? (
           <Thumbnail item={item} width={256} />
@@ -91,7 +93,8 @@ function LostPart({ result }: { result: Result }) {
           <span className="line-no-image muted">{t.statistics.noImage}</span>
         )}
         <b>{serial || t.noSerial}</b>
-        <VerdictBadge verdict={item.verdict} />
+        <ImageBadge result={result} />
+        <StopLine stop={stop} />
         {cause?.params?.guard && (
           <span title={describeCause(cause, t, language)}>{causeLabel(cause, t)}</span>
         )}

@@ -1,4 +1,4 @@
-// One lot on paper: its counts, what has judged it, and what is still open.
+// One lot on paper: whether it may ship, its counts, what has judged it, and what is still open.
 import { Printer } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { call } from '../api/routes.ts'
@@ -8,19 +8,29 @@ import { useShownRecords } from '../export/shown.ts'
 import { formatDateTime, formatModels } from '../i18n/index.ts'
 import { formatOffset } from '../i18n/time.ts'
 import { parseVerdict } from '../state/item.ts'
+import { stopOf } from '../state/stop.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { Explanation } from '../ui/Explanation.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
+import { StopLine } from '../ui/stops.tsx'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
 import type { ListResultsResponse } from '../wire.gen.ts'
-import { stats } from './api.ts'
+import { listLostParts, stats, stoppedReason } from './api.ts'
 import { Capabilities } from './Characteristics.tsx'
 import { Pareto } from './Defects.tsx'
-import { countedBy, formatCount, formatPercent, partCount, undecided } from './format.ts'
+import {
+  countedBy,
+  formatCount,
+  formatPercent,
+  formatStopped,
+  partCount,
+  undecided,
+} from './format.ts'
 import { Losses } from './Losses.tsx'
 import { PartClasses } from './PartClasses.tsx'
 import { PlainTable } from './PlainTable.tsx'
+import { Shipping } from './Shipping.tsx'
 import { Totals } from './Totals.tsx'
 import { Unobserved } from './Unobserved.tsx'
 
@@ -29,6 +39,8 @@ const pollInterval = 60_000
 /** The statistics are sums of quarter hours. Milliseconds. */
 const quarterHour = 900_000
 const listedFrames = 200
+/** More would push the lot's figures off the first page. */
+const listedStops = 10
 
 interface LotName {
   line: string
@@ -60,8 +72,8 @@ async function loadLot(filter: LotName) {
   }
   const query = { ...filter, page_size: listedFrames }
   const products = [...new Set(lot.revisions.flatMap(({ recipe }) => recipe?.name || []))]
-  const [counts, losses, classes, sorted, { recipes }, held, waiting, measured] = await Promise.all(
-    [
+  const [counts, losses, classes, sorted, { recipes }, held, waiting, measured, stopped] =
+    await Promise.all([
       // An unobserved period of the lot can begin long after its last part.
       stats({ ...all, to: quarter(Math.max(...times), 96), by: 'station' }),
       stats({ ...all, by: 'named_reason' }),
@@ -71,8 +83,8 @@ async function loadLot(filter: LotName) {
       call('GET /v1/results', { query: { ...query, held: true } }),
       call('GET /v1/results', { query: { ...query, open: true } }),
       loadValues(filter, products),
-    ],
-  )
+      listLostParts({ ...filter, reason: stoppedReason }, Math.min(lot.stoppedParts, listedStops)),
+    ])
   return {
     ...lot,
     filter: { ...filter },
@@ -85,6 +97,7 @@ async function loadLot(filter: LotName) {
     waiting,
     products,
     measured,
+    stoppedFrames: stopped.frames,
   }
 }
 
@@ -119,6 +132,7 @@ export function LotReport(name: LotName) {
           {value ? t.statistics.stale(error) : error}
         </p>
       )}
+      {value && <Shipping lot={value} isStale={!!error} />}
       {value && <Sections lot={value} />}
     </main>
   )
@@ -144,14 +158,15 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
     <Section title={title(totalSize)}>
       {hint && totalSize > 0 && <Explanation>{hint}</Explanation>}
       <PlainTable
-        titles={[text.serial, statistics.station, text.time, text.outcome]}
-        rows={results.map(({ frame, key, received, effective }) => [
-          frame?.serial || '–',
-          key.station,
-          when(received),
-          effective?.reason === 'CONTAINED'
+        titles={[text.serial, statistics.station, text.time, text.outcome, t.interlock]}
+        rows={results.map((result) => [
+          result.frame?.serial || '–',
+          result.key.station,
+          when(result.received),
+          result.effective?.reason === 'CONTAINED'
             ? text.contained
-            : verdicts[parseVerdict(effective?.verdict ?? '')],
+            : verdicts[parseVerdict(result.effective?.verdict ?? '')],
+          result.stopped ? <StopLine key="stop" stop={stopOf(result)} /> : t.interlockAnswers.clear,
         ])}
       />
       {results.length < totalSize && <p className="muted">{text.shown(results.length)}</p>}
@@ -159,7 +174,11 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
   )
   return (
     <>
-      <Totals figures={lot.counts.total} filter={lot.filter} recipes={lot.recipes} />
+      <Totals
+        figures={{ ...lot.counts.total, stopped: lot.stoppedParts }}
+        filter={lot.filter}
+        recipes={lot.recipes}
+      />
       <Unobserved report={lot.counts} />
       <Section title={text.counts}>
         <PlainTable
@@ -171,6 +190,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
             text.neither,
             statistics.firstPass,
             statistics.afterReview,
+            t.stop.title,
           ]}
           rows={lot.counts.groups.map((group) => [
             group.station,
@@ -179,6 +199,7 @@ function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
             ),
             formatPercent(group.firstPassYield),
             formatPercent(group.yieldAfterReview),
+            formatStopped(group),
           ])}
         />
       </Section>

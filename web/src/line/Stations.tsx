@@ -3,10 +3,9 @@ import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
 import { formatAge, formatDuration, type Texts } from '../i18n/index.ts'
 import { isRealBudget } from '../state/budget.ts'
-import { parseVerdict } from '../state/item.ts'
-import { VerdictBadge } from '../ui/badges.tsx'
 import { QueuedImage } from '../ui/QueuedImage.tsx'
-import type { LineData, StationState } from './api.ts'
+import { PartBadge } from '../ui/stops.tsx'
+import { stoppedReason, type LineData, type StationState } from './api.ts'
 import { formatCount, formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
 import type { StatsFigures } from '../wire.gen.ts'
 
@@ -73,7 +72,7 @@ function StationCard({
           <span className="muted">{t.statistics.noImage}</span>
         )}
         {shown !== last && <small>{t.statistics.earlierImage}</small>}
-        {shown?.effective && <VerdictBadge verdict={parseVerdict(shown.effective.verdict)} />}
+        {shown?.effective && <PartBadge result={shown} />}
       </a>
       <a className="line-facts" href={imagesLink(data, { station: name, verdict: 'FAIL' })}>
         <div className="line-row">
@@ -96,6 +95,14 @@ function StationCard({
           )}
         </div>
       </a>
+      {!!figures?.stopped && (
+        <a
+          className="line-stopped line-poor"
+          href={href('line', { ...data.filter, station: name, reason: stoppedReason })}
+        >
+          {t.stop.count(formatCount(figures.stopped))}
+        </a>
+      )}
     </li>
   )
 }

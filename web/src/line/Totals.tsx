@@ -1,8 +1,10 @@
 import { useApp } from '../app/context.ts'
 import { href, type Params } from '../app/route.ts'
+import { stoppedReason } from './api.ts'
 import {
   formatCount,
   formatPercent,
+  formatStopped,
   goodStopped,
   imagesLink,
   partCount,
@@ -30,7 +32,7 @@ interface Props {
 
 const badPassed = ({ parts }: StatsFigures) => parts.escaped + parts.freedBad
 
-/** The four figures of a period or a lot. All of them count parts, and none counts defects. */
+/** The five figures of a period or a lot. All of them count parts, and none counts defects. */
 export function Totals({ figures, filter, recipes, previous }: Props) {
   const { statistics: text, losses } = useApp().t
   const { parts, firstPassYield } = figures
@@ -45,6 +47,13 @@ export function Totals({ figures, filter, recipes, previous }: Props) {
         firstPassYield === null || yieldBefore === null
           ? 0
           : Math.round(1000 * (firstPassYield - yieldBefore)) / 10,
+    },
+    {
+      title: losses.kinds[stoppedReason]!,
+      value: formatStopped,
+      details: [figures.stopped === undefined ? text.tooManyToCount : text.byInterlock],
+      link: href('line', { ...filter, reason: stoppedReason }),
+      isAlarming: !!figures.stopped,
     },
     {
       title: text.parts,

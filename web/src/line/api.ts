@@ -47,6 +47,8 @@ export interface LineData {
   /** Selects the results that the figures count. */
   filter: Params
   samples: StatsReport
+  /** The figures of the whole period. Unlike the total of `samples`, they count the stopped parts. */
+  total: StatsFigures
   previous: StatsReport
   /** The lost parts by their reason. */
   losses: StatsReport
@@ -63,6 +65,27 @@ export interface LineData {
 type StatsQuery = Query<'GET /v1/stats'>
 
 export const stats = (query: StatsQuery) => call('GET /v1/stats', { query: nonEmpty(query) })
+
+/** The reason under which the node lists the parts that the statistics count as stopped. */
+export const stoppedReason = 'part_stopped'
+
+/** How many requests one list of lost parts may take. */
+const maxLostPages = 10
+
+/** Lists up to `count` parts. It reads on after a short page, which the node may send although more parts follow. */
+export async function listLostParts(query: Query<'GET /v1/lost-parts'>, count: number) {
+  const frames: Result[] = []
+  let nextPageToken = query.page_token ?? ''
+  for (let n = 0; n < maxLostPages && frames.length < count; n++) {
+    const paging = { page_size: count - frames.length, page_token: nextPageToken }
+    const page = await call('GET /v1/lost-parts', { query: nonEmpty({ ...query, ...paging }) })
+    frames.push(...page.frames)
+    nextPageToken = page.nextPageToken
+    if (!nextPageToken) break
+  }
+  return { frames, nextPageToken }
+}
+
 export const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
     .filter((n) => n !== undefined)
@@ -195,6 +218,7 @@ export async function loadLine(params: Params): Promise<LineData> {
     lines,
     filter,
     ...samples,
+    total: { ...samples.samples.total, stopped: ran.total.stopped },
     previous,
     losses,
     classes: classes.groups,

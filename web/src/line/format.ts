@@ -14,6 +14,9 @@ export function formatPercent(share: number | null | undefined): string {
 }
 
 export const formatCount = (n: number) => n.toLocaleString('en')
+/** The node does not count the stopped parts of a very long period. */
+export const formatStopped = ({ stopped }: Pick<StatsFigures, 'stopped'>) =>
+  stopped === undefined ? '–' : formatCount(stopped)
 export const undecided = (figures: StatsFigures) =>
   figures.parts.review + figures.parts.undetermined
 export const partCount = (figures: StatsFigures) =>

@@ -15,9 +15,11 @@ interface Props {
 
 /** A problem in the page's language, with a link to its remedy. The browser tests check every `data-problem`. */
 export function ProblemText({ problem: given, params, withoutLink }: Props) {
-  const { language } = useApp()
+  const { language, isEngineer } = useApp()
   const problem = { ...given, params: { ...given.params, ...params } }
   const sentence = sentenceOf(problem, language)
+  // An operator cannot change a setting, and would take the advice for a way to pass the part.
+  const namesSetting = isEngineer && sentence && 'origin_station' in problem.params
   return (
     <>
       <span
@@ -27,6 +29,7 @@ export function ProblemText({ problem: given, params, withoutLink }: Props) {
       >
         {sentence ? withCode(sentence) : describeProblem(problem, language)}
       </span>
+      {namesSetting && <span> {withCode(texts[language].sharedSerial)}</span>}
       {!withoutLink && <RemedyLink problem={problem} />}
     </>
   )

@@ -18,6 +18,7 @@ import {
   type ReviewItem,
 } from '../state/item.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { ImageBadge } from '../ui/stops.tsx'
 import { ProductVersion } from '../ui/ProductVersion.tsx'
 import { placeLabels } from '../viewer/labels.ts'
 import { texts } from './i18n/index.ts'
@@ -45,7 +46,7 @@ export function FrameReport({ item }: Props) {
       <div>
         <header>
           <h3>{frame?.view || key?.camera}</h3>
-          <VerdictBadge verdict={item.verdict} />
+          <ImageBadge result={item.result} />
           <span className="muted">
             {recipe && (
               <>

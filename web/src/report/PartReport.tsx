@@ -6,9 +6,11 @@ import { formatDateTime, plantZone } from '../i18n/time.ts'
 import { PlainTable } from '../line/PlainTable.tsx'
 import { ProblemText } from '../problems/ProblemText.tsx'
 import { parseVerdict, toReviewItem } from '../state/item.ts'
+import { stopOf } from '../state/stop.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { usePolled } from '../ui/hooks.ts'
 import { PlantFields } from '../ui/PlantFields.tsx'
+import { markStopped, StopLine } from '../ui/stops.tsx'
 import { loadReport, maxRuns, type Answer, type ReportedRun } from './api.ts'
 import { FrameReport } from './FrameReport.tsx'
 import { texts } from './i18n/index.ts'
@@ -88,6 +90,8 @@ function Run({ run, frames, absent }: ReportedRun) {
   const { t, language } = useApp()
   const text = texts[language]
   const title = text.run(run.run, `${run.line} / ${run.station}`)
+  const stop = stopOf(run)
+  const verdict = parseVerdict(run.verdict)
   const facts = [
     formatDateTime(run.firstFrameAt),
     run.lot && `${t.lot} ${run.lot}`,
@@ -96,10 +100,11 @@ function Run({ run, frames, absent }: ReportedRun) {
     run.master && t.master,
   ]
   return (
-    <section className="line-card" aria-label={title}>
+    <section className="line-card" aria-label={title} {...markStopped(stop)}>
       <header>
         <h2>{title}</h2>
-        <VerdictBadge verdict={parseVerdict(run.verdict)} />
+        {!(stop && verdict === 'PASS') && <VerdictBadge verdict={verdict} />}
+        <StopLine stop={stop} />
         <span className="muted">{facts.filter(Boolean).join(' · ')}</span>
       </header>
       <PlantFields fields={run.fields} />

@@ -4,7 +4,8 @@ import { DispositionList } from '../details/DispositionList.tsx'
 import { activeDispositions, type Disposition, type ReviewItem } from '../state/item.ts'
 import { findItem } from '../state/queue.ts'
 import type { OverrulePrompt, PendingDecision } from '../state/state.ts'
-import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { DispositionBadge } from '../ui/badges.tsx'
+import { PartBadge } from '../ui/stops.tsx'
 import { Dialog } from '../ui/Dialog.tsx'
 
 export function ConflictDialogs() {
@@ -73,7 +74,7 @@ function Conflict({
     <>
       <p className="choices">
         <b>{item.result.frame?.serial || t.noSerial}</b>
-        <VerdictBadge verdict={item.verdict} />
+        <PartBadge result={item.result} />
       </p>
       <DispositionList item={item} dispositions={theirs} />
       <section>

@@ -143,6 +143,7 @@ function FilterChips() {
 export function formatFilterValue(name: keyof Filter, value: string, { t }: AppContextValue) {
   if (name === 'from' || name === 'to') return formatDateTime(fromLocalTime(value)) || value
   if (name === 'decision') return t.decisions[value as DecisionFilter] ?? value
+  if (name === 'interlock') return t.interlockAnswers[value] ?? value
   if (name === 'challengeParts' && value === 'none') return t.leftOut
   if (name !== 'verdict') return value
   const verdicts = filterVerdicts.filter((verdict) => value.toUpperCase().includes(verdict))

@@ -62,6 +62,17 @@ export function FilterDialog({ onClose }: { onClose(): void }) {
           </select>
         </label>
         <label>
+          {t.interlock}
+          <select {...bind('interlock')}>
+            <option value="">{t.lists.results}</option>
+            {Object.entries(t.interlockAnswers).map(([answer, title]) => (
+              <option key={answer} value={answer}>
+                {title}
+              </option>
+            ))}
+          </select>
+        </label>
+        <label>
           {t.decision}
           <select {...bind('decision')}>
             <option value="">{t.lists.results}</option>

@@ -6,9 +6,12 @@ import { formatAge } from '../i18n/index.ts'
 import { isSpotCheck, Decisions, type CalledDefect, type ReviewItem } from '../state/item.ts'
 import { isOfKind, kindOf } from '../state/kind.ts'
 import { hasLocalFilter } from '../state/lists.ts'
+import { stopOf } from '../state/stop.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
+import { ImageBadge, markStopped, StopLine } from '../ui/stops.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { usePendingImage } from '../viewer/useImage.ts'
+import { useCurrentStop } from './useCurrentStop.ts'
 
 export const lastVisibleIndex = (list: VListHandle) =>
   list.findItemIndex(list.scrollOffset + list.viewportSize)
@@ -94,7 +97,9 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
   const { store, snapshot, t, classLabel } = useApp()
   const { list, filter } = snapshot.scope
   usePendingImage(item)
+  useCurrentStop(item.id)
 
+  const stop = stopOf(item.result)
   const decisions = store.decisionsOf(item)
   const isDone = list !== 'results' && !store.needsReview(item)
   const firstUndecided = item.defects.at(Math.max(0, decisions.defects.indexOf(undefined)))
@@ -114,6 +119,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
       className={isDone ? 'list-item done' : 'list-item'}
       aria-current={isCurrent}
       title={serial}
+      {...markStopped(stop)}
       onClick={() => store.dispatch({ type: 'itemSelected', id: item.id })}
     >
       <Thumbnail item={item} box={shownDefect?.box} />
@@ -135,6 +141,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
           <span className="end">{isDone ? '' : formatAge(snapshot.now - item.received, t)}</span>
         </span>
       </span>
+      <StopLine stop={stop} />
       {holdNote && <q>{holdNote}</q>}
     </button>
   )
@@ -163,7 +170,7 @@ export function ItemStatus({ item }: { item: ReviewItem }) {
   return disposition ? (
     <DispositionBadge kind={disposition.kind} />
   ) : (
-    <VerdictBadge verdict={item.verdict} />
+    <ImageBadge result={item.result} />
   )
 }
 

@@ -11,6 +11,8 @@ import type { ReviewItem } from '../state/item.ts'
 import { findNext } from '../state/queue.ts'
 import { rulesOf } from '../state/rules.ts'
 import { sortChoices, type Keyed } from '../state/sortChoices.ts'
+import { stopOf } from '../state/stop.ts'
+import { markStopped } from '../ui/stops.tsx'
 import { ImageViewer } from '../viewer/ImageViewer.tsx'
 import { defaultLayers, isAdjusted } from '../viewer/layers.ts'
 import { useReference } from '../viewer/useReference.ts'
@@ -28,6 +30,7 @@ import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
 import { maxSerials, SerialDialog } from './SerialDialog.tsx'
 import { noneOfThese, SortBar } from './SortBar.tsx'
 import { useClassNames } from './useClassNames.ts'
+import { useStopRefresh } from './useCurrentStop.ts'
 
 // These do not depend on the viewport, which changes with each frame while an image is dragged.
 const MemoQueueList = memo(QueueList)
@@ -61,6 +64,7 @@ export function ReviewView() {
   const [similar, setSimilar] = useState<{ text: string; results: Result[] }>()
   useAttendance(canDecide && !scope.grid)
   usePrefetch()
+  useStopRefresh()
   useEffect(() => setIsDrawing(false), [item?.id])
   useEffect(() => setSimilar(undefined), [operator]) // the next user may have other lines
 
@@ -180,6 +184,8 @@ export function ReviewView() {
   const mayBeBrief = asksForClass && scope.list === 'queue'
   const isBrief = mayBeBrief && !wantsMore
   const showsToolbar = !isBrief || popup === 'adjustments' || isAdjusted(layers.adjustments)
+  // In an image that did not pass, green tells the good objects from the bad ones.
+  const stopOfGoodImage = item?.verdict === 'PASS' ? stopOf(item.result) : undefined
   const closePopup = () => setPopup(undefined)
   const onBoxDrawn = (box: Box) => {
     stopDrawing()
@@ -192,7 +198,7 @@ export function ReviewView() {
         {scope.grid ? <PartGrid key={JSON.stringify(scope)} /> : <MemoQueueList />}
         {item && (
           <>
-            <div className="viewer-column">
+            <div className="viewer-column" {...markStopped(stopOfGoodImage)}>
               {showsToolbar && (
                 <ViewerToolbar
                   layers={layers}

@@ -1,6 +1,8 @@
 import { useApp } from '../app/context.ts'
 import { formatDateTime } from '../i18n/index.ts'
+import { stopOf } from '../state/stop.ts'
 import { Dialog } from '../ui/Dialog.tsx'
+import { StopLine } from '../ui/stops.tsx'
 import type { Result } from '../wire.gen.ts'
 
 /** How many serials the dialog lists. One more result says that there are others. */
@@ -15,7 +17,7 @@ interface Props {
 
 /**
  * The serials that begin or end with a text. A person chooses, even among one: it may be another part.
- * It shows no verdict, because that of a serial's newest image is not the part's.
+ * It shows a stop but no verdict, because that of a serial's newest image is not the part's.
  */
 export function SerialDialog({ text, results, onChoose, onClose }: Props) {
   const { t } = useApp()
@@ -23,14 +25,15 @@ export function SerialDialog({ text, results, onChoose, onClose }: Props) {
     <Dialog title={t.similarSerials(text)} onClose={onClose} className="small">
       <p className="muted">{results.length > maxSerials ? t.moreSerials : t.chooseSerial}</p>
       <ul className="serial-choices">
-        {results.slice(0, maxSerials).map(({ id, frame, key, received }) => (
-          <li key={id}>
-            <button className="tool-button" onClick={() => onChoose(frame.serial)}>
+        {results.slice(0, maxSerials).map((result) => (
+          <li key={result.id}>
+            <button className="tool-button" onClick={() => onChoose(result.frame.serial)}>
               <span className="grow">
-                <b translate="no">{frame.serial}</b>
+                <b translate="no">{result.frame.serial}</b>
                 <small className="muted">
-                  {`${key?.line} / ${key?.station} · ${formatDateTime(received ?? '')}`}
+                  {`${result.key.line} / ${result.key.station} · ${formatDateTime(result.received ?? '')}`}
                 </small>
+                <StopLine stop={stopOf(result)} />
               </span>
             </button>
           </li>

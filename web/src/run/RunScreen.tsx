@@ -13,22 +13,26 @@ import {
   explainClean,
 } from '../details/explanation.ts'
 import { useDefectText } from '../details/Reasons.tsx'
-import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
+import { formatDateTime, formatProblem, formatTime, stopLabel } from '../i18n/index.ts'
+import { listLostParts, stoppedReason } from '../line/api.ts'
 import { formatCount, partCount } from '../line/format.ts'
 import { describeProblem } from '../problems/sentence.ts'
 import { asDecided } from '../state/decided.ts'
 import { parseVerdict, toReviewItem, type CalledDefect } from '../state/item.ts'
 import { kindOf } from '../state/kind.ts'
+import { stopOf, type Stop } from '../state/stop.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { PlantZone } from '../ui/PlantZone.tsx'
+import { markStopped } from '../ui/stops.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
 import type { Identity, LastPart, Recipe, Result } from '../wire.gen.ts'
+import { loadOrigin } from './origin.ts'
 import { rankValues, RunValues } from './RunValues.tsx'
 import './style.css'
 
 /** Milliseconds. */
-const intervals = { part: 400, shift: 2000, recipes: 60_000 }
+const intervals = { part: 400, shift: 2000, origin: 10_000, recipes: 60_000 }
 /** An older answer is not shown: a pulled cable causes no error, only silence. Milliseconds. */
 const maxAnswerAge = 4000
 /** How long an answer waits for its image, so that the two change together. Milliseconds. */
@@ -70,6 +74,8 @@ function groupAlike(defects: CalledDefect[]): CalledDefect[][] {
   return [...groups.values()]
 }
 
+const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
+
 async function loadLastPart(query: Place) {
   const asked = performance.now()
   const part = await call('GET /v1/stations/last-part', { query, timeout: maxAnswerAge })
@@ -86,16 +92,9 @@ async function loadLastPart(query: Place) {
 
 async function loadShift(place: Place) {
   const { from, total } = await call('GET /v1/stats', { query: { ...place, period: 'shift' } })
-  const { results } = await call('GET /v1/results', {
-    query: {
-      ...place,
-      from,
-      verdict: ['FAIL', 'REVIEW', 'UNDETERMINED'],
-      products: true,
-      page_size: shownRejects,
-    },
-  })
-  return { total, rejects: results }
+  const count = Math.min(shownRejects, total.stopped ?? Infinity)
+  const { frames } = await listLostParts({ ...place, from, reason: stoppedReason }, count)
+  return { total, rejects: frames }
 }
 
 /** The page at "#run/LINE/STATION". Its only bar is that of the station's alarms, so that it can fill a display. */
@@ -146,6 +145,12 @@ export function RunScreen(place: Place) {
   const ref = last.value?.part.frame?.judgements[0]?.recipe
   const recipes =
     usePolled(() => call('GET /v1/recipes'), intervals.recipes, ref?.digest).value?.recipes ?? []
+  const originKey = JSON.stringify([frame?.id, part?.refusal])
+  const origin = usePolled(
+    async () => ({ key: originKey, result: await loadOrigin(part) }),
+    intervals.origin,
+    originKey,
+  ).value
   const defectText = useDefectText()
 
   /** A brief explanation has only the first defect, and no remedy. */
@@ -163,6 +168,18 @@ export function RunScreen(place: Place) {
     if (!cause) return item.verdict === 'REVIEW' ? t.lists.held : explainClean(item, t)
     return isBrief ? causeLabel(cause, t) : describeCause(cause, t, language)
   }
+  /** Names the other station, and its defect. The remedy is not for this station's operator, and would not fit. */
+  const explainOrigin = (stop: Stop) => {
+    const label = capitalize(stopLabel(stop, t))
+    const found = origin?.key === originKey ? origin.result : undefined
+    const hasDefect = found && asDecided(toReviewItem(found)).defects.length > 0
+    return hasDefect ? t.run.withDefect(label, explain(found, true)) : label
+  }
+  const explainReject = (result: Result) => {
+    const stop = stopOf(result)
+    const isGoodImage = result.effective?.verdict === 'VERDICT_PASS'
+    return stop && isGoodImage ? capitalize(stopLabel(stop, t)) : explain(result, true)
+  }
   const explainAnswer = () => {
     if (!part) return last.value ? t.run.noNode : (last.error ?? t.loading)
     if (part.ok) return ''
@@ -170,6 +187,7 @@ export function RunScreen(place: Place) {
     const showsWhy = frame && frame.effective?.verdict !== 'VERDICT_PASS'
     const isAboutFrame = ['VERDICT', 'NOT_JUDGED'].includes(part.problem?.code ?? '')
     if (isAboutFrame && showsWhy) return explain(frame)
+    if (part.refusal?.params.origin_station) return explainOrigin(part.refusal)
     return part.refusal
       ? describeProblem({ ...part.refusal, text: part.detail }, language).replaceAll('`', '')
       : formatProblem(part.problem, t)
@@ -177,21 +195,26 @@ export function RunScreen(place: Place) {
   const reason = explainAnswer()
   const awaitsReview =
     part?.problem?.code === 'VERDICT' && frame?.effective?.verdict === 'VERDICT_REVIEW'
+  const isStoppedGoodImage = part?.refusal && frame?.effective?.verdict === 'VERDICT_PASS'
   const answers = {
     pass: t.verdicts.PASS,
-    fail: t.verdicts[awaitsReview ? 'REVIEW' : 'FAIL'],
+    fail: isStoppedGoodImage ? t.stop.title : t.verdicts[awaitsReview ? 'REVIEW' : 'FAIL'],
     fault: t.run.fault,
     idle: '–',
   }
   const { total, rejects } = (!shift.error && shift.value) || {}
   const counts = [
     [t.run.total, total && partCount(total)],
-    [t.verdicts.PASS, total?.parts.pass],
-    [t.run.notPassed, total && partCount(total) - total.parts.pass],
+    [t.run.goodHere, total?.parts.pass],
+    [t.stop.title, total?.stopped],
   ] as const
 
   return (
-    <section className="run-screen" aria-label={t.run.title}>
+    <section
+      className="run-screen"
+      aria-label={t.run.title}
+      {...markStopped(isStoppedGoodImage ? part.refusal : undefined)}
+    >
       <dl className="run-job">
         <dt>{t.product}</dt>
         <dd>{frame?.frame?.recipe.replace(noRecipe, '') || '–'}</dd>
@@ -224,7 +247,7 @@ export function RunScreen(place: Place) {
         {rejects?.length === 0 && <p>{t.run.noRejects}</p>}
         <ul>
           {rejects?.map((result) => (
-            <Reject key={result.id} result={result} reason={explain(result, true)} />
+            <Reject key={result.id} result={result} reason={explainReject(result)} />
           ))}
         </ul>
       </div>

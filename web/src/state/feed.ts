@@ -59,8 +59,13 @@ export function replaceFeed(tx: Transition, scope: Scope): void {
 
 export function startFeed(tx: Transition): void {
   loadFirstPage(tx)
-  // A decision changes the verdict. Filtered by it, the stream would not report that a result has left the list.
-  const filter = toApiFilter({ ...tx.state.feed.scope.filter, verdict: undefined })
+  // A decision changes the verdict and the interlock's answer. Filtered by these, the stream would not report that a
+  // result has left the list.
+  const filter = toApiFilter({
+    ...tx.state.feed.scope.filter,
+    verdict: undefined,
+    interlock: undefined,
+  })
   tx.effects.push({ type: 'openStream', filter: filter.toString() })
 }
 
@@ -230,8 +235,9 @@ export function onResultStreamed(tx: Transition, result: Result): void {
 
 export function onStatusStreamed(tx: Transition, status: QueueStatus): void {
   const { feed } = tx.state
-  // The stream's counts ignore a verdict filter: see startFeed.
-  feed.status = feed.scope.filter.verdict ? { ...feed.status, claims: status.claims } : status
+  // The stream's counts ignore these two filters: see startFeed.
+  const { verdict, interlock } = feed.scope.filter
+  feed.status = verdict || interlock ? { ...feed.status, claims: status.claims } : status
   scheduleRedraw(tx)
 }
 

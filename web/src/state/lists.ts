@@ -56,9 +56,10 @@ export function needsReviewIn(list: ListName, { whole, open, ejected }: Decision
   return open && (list === 'results' || !ejected)
 }
 
-/** Whether a filter has criteria that the node cannot apply. */
+/** Whether a filter has criteria that the node's counts ignore, and that can leave a page short. */
 export const hasLocalFilter = (filter: Filter) =>
   !!(
+    filter.interlock ||
     filter.decision ||
     filter.area ||
     filter.view ||
@@ -67,11 +68,12 @@ export const hasLocalFilter = (filter: Filter) =>
   )
 
 /**
- * Applies the criteria that the node's lists lack. Class, area and decision must match on the same defect.
- * Mirrors export.selection.
+ * Applies the criteria that the node's lists or its stream lack. Class, area and decision must match on the same
+ * defect. Mirrors export.selection.
  */
 export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
-  const { frame } = item.result
+  const { frame, stopped } = item.result
+  if (filter.interlock && stopped !== (filter.interlock === 'stopped')) return false
   if (filter.view && filter.view !== frame?.view) return false
   if (filter.reference && filter.reference !== frame?.reference) return false
 

@@ -5,11 +5,13 @@ import type { BulkTarget, ClassRule } from '../wire.gen.ts'
 import { EffectRunner, toReply } from './effects.ts'
 import type { Clock, NamedDefect, ReviewEvent } from './events.ts'
 import type { CalledDefect, DispositionKind, ReviewItem } from './item.ts'
+import { findItem } from './queue.ts'
 import { RecipeCache } from './recipeCache.ts'
 import { initialState, reduce } from './reducer.ts'
 import { rulesOf } from './rules.ts'
 import { decisionsOf, needsReview } from './selectors.ts'
 import type { Notice, State } from './state.ts'
+import { stopOf } from './stop.ts'
 import { BrowserStorage } from './storage.ts'
 
 /** Results in one request of a bulk decision. */
@@ -94,6 +96,18 @@ export class ReviewStore {
     const reply = await toReply(this.api.findBySerial(serial))
     this.dispatch({ type: 'serialLoaded', serial, reply })
     return this.state.scanned === serial && reply.ok && reply.value.length > 0
+  }
+
+  /** Asks again whether a listed result's part is stopped. A failure changes nothing, and the stream reports it. */
+  async refreshStop(id: string): Promise<void> {
+    const { token, queue } = this.state.feed
+    const known = findItem(queue, id)
+    if (!known) return
+    const reply = await toReply(this.api.getResult(id))
+    // A state that has arrived meanwhile may be the newer one, and a stop has no revision that would tell.
+    if (!reply.ok || findItem(this.state.feed.queue, id) !== known) return
+    const hasChanged = JSON.stringify(stopOf(reply.value)) !== JSON.stringify(stopOf(known.result))
+    if (hasChanged) this.dispatch({ type: 'resultReloaded', token, reply })
   }
 
   /** Records one decision on many results. After an error it may be repeated under the same id, or undone. */

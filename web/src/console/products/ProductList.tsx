@@ -2,6 +2,7 @@ import { ImageOff } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { previewURL, templatePreviewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
+import { useApp } from '../../app/context.ts'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
 import type { Product, Recipe, Station } from '../../wire.gen.ts'
 import { itemURL } from '../collection/context.ts'
@@ -52,6 +53,7 @@ interface TileProps extends Omit<ListProps, 'products'> {
 }
 
 function Tile({ product, edited, taught, user, stations }: TileProps) {
+  const { t } = useApp()
   const text = useTexts(texts)
   const versionText = useTexts(versionTexts)
   const { name, active } = product
@@ -89,6 +91,7 @@ function Tile({ product, edited, taught, user, stations }: TileProps) {
         </div>
         {active && fact(text.stations, places && (places.join(', ') || text.noStation))}
         {active && fact(text.yieldToday, today ? yieldToday : error)}
+        {!!today?.total.stopped && fact(t.losses.kinds.part_stopped!, today.total.stopped)}
         {active &&
           user.seesReports &&
           fact(

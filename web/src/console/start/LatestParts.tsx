@@ -11,8 +11,10 @@ import { asDecided } from '../../state/decided.ts'
 import { faultName } from '../../state/faults.ts'
 import { parseVerdict, toReviewItem, type CalledDefect } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
+import { stopOf } from '../../state/stop.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { QueuedImage } from '../../ui/QueuedImage.tsx'
+import { markStopped, PartBadge, StopLine } from '../../ui/stops.tsx'
 import { ValueBar } from '../../ui/ValueBar.tsx'
 import type { Recipe, Result } from '../../wire.gen.ts'
 import { Card, ErrorText } from '../ui/layout.tsx'
@@ -29,6 +31,12 @@ const hasImage = ({ image }: Result) => image?.state === 'IMAGE_STATE_KEPT'
 /** A setup frame never passes, so it is shown with what production would say. */
 const verdictOf = ({ simulated, judgements, effective }: Result) =>
   parseVerdict((simulated ? judgements[0] : effective)?.verdict ?? '')
+
+const Badge = ({ result }: { result: Result }) =>
+  result.simulated ? <VerdictBadge verdict={verdictOf(result)} /> : <PartBadge result={result} />
+
+/** A setup frame shows no part of the production. */
+const stopIn = (result: Result) => (result.simulated ? undefined : stopOf(result))
 
 interface Props {
   recipe: Recipe
@@ -51,7 +59,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
   const list = useResource(apiURL('/v1/results', { query }), 1500)
   const results = list.value?.results ?? []
   const [chosen, setChosen] = useState<Result>()
-  const notPassed = results.filter((it) => verdictOf(it) !== 'PASS')
+  const notPassed = results.filter((it) => verdictOf(it) !== 'PASS' || stopIn(it))
   const candidates = notPassed.length > 0 ? notPassed : results
   const shown =
     results.find(({ id }) => id === chosen?.id) ??
@@ -72,7 +80,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
   return (
     <Card title={text.title} actions={all}>
       <ErrorText error={list.error} />
-      <section className="start-result" aria-label={text.result}>
+      <section className="start-result" aria-label={text.result} {...markStopped(stopIn(shown))}>
         {hasImage(shown) ? (
           <MarkedImage
             url={apiURL('/v1/results/{id}/view', { path: { id: shown.id } })}
@@ -85,8 +93,9 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
         )}
         <div>
           <p className="start-verdict">
-            <VerdictBadge verdict={verdictOf(shown)} /> <span>{nameOf(shown)}</span>
+            <Badge result={shown} /> <span>{nameOf(shown)}</span>
           </p>
+          <StopLine stop={stopIn(shown)} />
           {shown.simulated && <p className="muted">{text.notCounted}</p>}
           <Causes recipe={recipe} result={shown} />
           {canChange && (
@@ -106,7 +115,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
               onClick={() => setChosen(it.id === chosen?.id ? undefined : it)}
             >
               {hasImage(it) ? <QueuedImage src={previewURL(it.id, 160)} alt="" /> : <i />}
-              <VerdictBadge verdict={verdictOf(it)} />
+              <Badge result={it} />
               <span className="muted">{nameOf(it)}</span>
             </button>
           </li>

@@ -73,10 +73,13 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   )
 }
 
-/** A hold ends when an operator decides, although the containment stays applied. */
+/**
+ * A hold ends when an operator decides, although the containment stays applied. A cleared image is not green, because
+ * something else may still stop its part.
+ */
 function HoldStatus({ of: { verdict } }: { of: ContainmentItem }) {
   const text = useTexts(texts).containment
-  if (verdict === 'VERDICT_PASS') return <Status tone="good">{text.cleared}</Status>
+  if (verdict === 'VERDICT_PASS') return <Status tone="neutral">{text.cleared}</Status>
   if (verdict === 'VERDICT_FAIL') return <Status tone="bad">{text.rejected}</Status>
   return <Status tone="warning">{text.held}</Status>
 }

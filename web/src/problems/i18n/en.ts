@@ -20,6 +20,8 @@ export const en = {
     containments,
   },
   keys,
+  sharedSerial:
+    'If that was another part with the same serial, ask an admin to set `parts.serials_per_product`.',
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,
   mayBeCarrier: (refusal: string) =>

@@ -4,8 +4,7 @@ import type { Params, Sentences } from './sentences.ts'
 /** A sentence, which goes on to say where its reason arose if that was at another station. */
 const withOrigin = (sentence: string) => (p: Params) =>
   'origin_station' in p
-    ? `${sentence} This concerns the station ${p.origin_station}, and its product ${p.origin_recipe}. ` +
-      'If that was another part with the same serial, ask an admin to set `parts.serials_per_product`.'
+    ? `${sentence} This concerns the station ${p.origin_station}, and its product ${p.origin_recipe}.`
     : sentence
 
 export const refusals = {

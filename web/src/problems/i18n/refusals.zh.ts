@@ -3,8 +3,7 @@ import type { Params } from './sentences.ts'
 
 const withOrigin = (sentence: string) => (p: Params) =>
   'origin_station' in p
-    ? `${sentence}此问题来自工位 ${p.origin_station}（产品 ${p.origin_recipe}）。` +
-      '如果那是序列号相同的另一个工件，请管理员设置 `parts.serials_per_product`。'
+    ? `${sentence}此问题来自工位 ${p.origin_station}（产品 ${p.origin_recipe}）。`
     : sentence
 
 export const refusals: typeof en = {

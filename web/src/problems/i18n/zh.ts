@@ -21,6 +21,7 @@ export const zh: typeof en = {
     containments,
   },
   keys,
+  sharedSerial: '如果那是序列号相同的另一个工件，请管理员设置 `parts.serials_per_product`。',
   original: '技术信息（英文）',
   elsewhere: (n) => `显示在工位或产品上的警告：${n}`,
   mayBeCarrier: (refusal) =>

@@ -4,10 +4,9 @@ import { hasFullImage, previewURL } from '../../../api/images.ts'
 import { apiURL, type ApiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { formatTime } from '../../../i18n/index.ts'
-import { parseVerdict } from '../../../state/item.ts'
-import { VerdictBadge } from '../../../ui/badges.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import { QueuedImage } from '../../../ui/QueuedImage.tsx'
+import { PartBadge } from '../../../ui/stops.tsx'
 import type { Result } from '../../../wire.gen.ts'
 import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
@@ -208,9 +207,7 @@ function FramePicker({
           >
             <QueuedImage lazy src={previewURL(result.id, 240)} alt="" />
             <span>{nameOf(result)}</span>
-            {!result.simulated && (
-              <VerdictBadge verdict={parseVerdict(result.effective?.verdict ?? '')} />
-            )}
+            {!result.simulated && <PartBadge result={result} />}
           </button>
         ))}
       </div>

@@ -1,0 +1,33 @@
+import type { refusals } from '../problems/i18n/refusals.en.ts'
+
+/** A short label for each refusal of the interlock, for lists. It continues “Stopped: ”. */
+export const stops: Record<keyof typeof refusals, string> = {
+  PART_IN_SETUP: 'station in setup',
+  PART_NOT_INSPECTED: 'not inspected',
+  PART_IS_CHALLENGE: 'challenge part',
+  PART_STATION_STOPPED: 'a challenge stopped the station',
+  PART_SUSPECT: 'suspect after a failed challenge',
+  PART_BEFORE_RESTORE: 'inspected before a restore',
+  PART_SERIAL_REPEATED: 'serial read too often',
+  PART_OTHER_PRODUCT: 'serial of another product',
+  PART_MIXED: 'two serials in one run',
+  PART_RUN_REPLACED: 'inspected again',
+  PART_TOO_OLD: 'inspection too old',
+  PART_WRONG_RECIPE: 'inspected as another product',
+  PART_DEFECTIVE: 'defect found',
+  PART_HELD: 'on hold',
+  PART_JUDGED_BAD: 'judged bad',
+  PART_REPAIRED: 'repaired, but not inspected again',
+  PART_FAILED_IN_SETUP: 'defect found in setup',
+  PART_NOT_JUDGED: 'an image did not pass',
+  PART_INCOMPLETE: 'view missing',
+  PART_SERIAL_UNREAD: 'code not read',
+  PART_IN_CONTAINMENT: 'a containment is examining it',
+  PART_REQUESTED_AGAIN: 'requested again',
+  PART_RECORD_LOST: 'record lost',
+  PART_NODE_CUT_OFF: 'a node is cut off',
+  PART_OUTDATED: 'judged with replaced settings',
+  PART_REQUEST_PENDING: 'request not recorded yet',
+  PART_IMAGE_PENDING: 'image not recorded yet',
+  PART_UNCHECKED: 'could not be checked',
+}
