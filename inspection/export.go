@@ -24,6 +24,8 @@ type ExportSelection struct {
 	Area string
 	// Reason selects the parts that the statistics count under this named reason, each by the frame that shows it.
 	Reason string
+	// ByResults applies the query to the results even for the table "parts", which then has the parts of those results.
+	ByResults bool
 }
 
 // ExportSummary describes a complete export.

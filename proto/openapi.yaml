@@ -4611,6 +4611,11 @@ paths:
           description: Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame of each part that shows the reason. The filter may have only the criteria of PartFilter.
           schema:
             type: string
+        - name: by_results
+          in: query
+          description: Makes the table "parts" contain the parts that have a matching result, whichever criteria `filter` has. For example, the verdict FAIL then no longer matches a part that has failed only at another station.
+          schema:
+            type: boolean
       responses:
         "200":
           description: The file. Content-Disposition has its name.

@@ -15551,6 +15551,8 @@ export interface operations {
                 area?: string;
                 /** @description Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame of each part that shows the reason. The filter may have only the criteria of PartFilter. */
                 reason?: string;
+                /** @description Makes the table "parts" contain the parts that have a matching result, whichever criteria `filter` has. For example, the verdict FAIL then no longer matches a part that has failed only at another station. */
+                by_results?: boolean;
             };
             header?: never;
             path: {

@@ -4,7 +4,8 @@ import { exportQuery, shownRecords } from '../src/export/shown.ts'
 
 test.each([
   ['#held?lot=A', { lot: 'A', held: 'true' }],
-  ['#queue?verdict=FAIL', { verdict: 'FAIL', open: 'true' }],
+  ['#queue?verdict=FAIL', { verdict: 'FAIL', open: 'true', by_results: 'true' }],
+  ['#results?interlock=clear', { stopped: 'false', by_results: 'true' }],
   ['#results?class=short&view=top', { defect_class: 'short', view: 'top' }],
   ['#results?challengeParts=none&decision=any', { products: 'true', decided: 'true' }],
   [

@@ -78,6 +78,7 @@ func TestSelectionNarrowsEachTable(t *testing.T) {
 		"an area":                   {"defects", criteria{Decision: "real", Area: "0,0,0.5,1"}, "SN2"},
 		"a failed value":            {"defects", criteria{DefectKind: "above_limit rim/d"}, "SN1 SN1 SN2 SN3"},
 		"a part counts once":        {"parts", criteria{DefectKind: "above_limit rim/d"}, "SN1 SN2 SN3"},
+		"the parts of the results":  {"parts", criteria{ByResults: true}, "SN1 SN2 SN3"},
 		"a reason":                  {"parts", criteria{Reason: "lost-back"}, "SN3"},
 	} {
 		t.Run(name, func(t *testing.T) {

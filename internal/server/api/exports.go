@@ -86,6 +86,7 @@ func (s *ExportService) export(
 					Decision:   r.GetDecision(),
 					Area:       r.GetArea(),
 					Reason:     r.GetReason(),
+					ByResults:  r.GetByResults(),
 				},
 			},
 			w,

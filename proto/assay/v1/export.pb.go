@@ -44,7 +44,10 @@ type ExportRequest struct {
 	Area string `protobuf:"bytes,8,opt,name=area,proto3" json:"area,omitempty"`
 	// Matches the parts that the statistics by named_reason count under this reason. The other tables then have the frame
 	// of each part that shows the reason. The filter may have only the criteria of PartFilter.
-	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Makes the table "parts" contain the parts that have a matching result, whichever criteria `filter` has. For
+	// example, the verdict FAIL then no longer matches a part that has failed only at another station.
+	ByResults     bool `protobuf:"varint,10,opt,name=by_results,json=byResults,proto3" json:"by_results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -140,6 +143,13 @@ func (x *ExportRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *ExportRequest) GetByResults() bool {
+	if x != nil {
+		return x.ByResults
+	}
+	return false
 }
 
 type ExportResponse struct {
@@ -303,7 +313,7 @@ var File_assay_v1_export_proto protoreflect.FileDescriptor
 
 const file_assay_v1_export_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\"\x88\x02\n" +
+	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\"\xa7\x02\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12\x16\n" +
 	"\x06format\x18\x02 \x01(\tR\x06format\x12.\n" +
@@ -314,7 +324,10 @@ const file_assay_v1_export_proto_rawDesc = "" +
 	"defectKind\x12\x1a\n" +
 	"\bdecision\x18\a \x01(\tR\bdecision\x12\x12\n" +
 	"\x04area\x18\b \x01(\tR\x04area\x12\x16\n" +
-	"\x06reason\x18\t \x01(\tR\x06reason\"h\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"by_results\x18\n" +
+	" \x01(\bR\tbyResults\"h\n" +
 	"\x0eExportResponse\x12\x16\n" +
 	"\x05chunk\x18\x01 \x01(\fH\x00R\x05chunk\x123\n" +
 	"\asummary\x18\x02 \x01(\v2\x17.assay.v1.ExportSummaryH\x00R\asummaryB\t\n" +

@@ -35,7 +35,7 @@ export function shownRecords(route: Route): ShownRecords {
 
 /** The parameters of GET /v1/export/{table}. They include the criteria that a list applies in matchesLocalFilter. */
 export function exportQuery({ loss, ...scope }: ShownRecords): URLSearchParams {
-  const { view, reference, area, class: kind } = scope.filter
+  const { view, reference, area, verdict, interlock, class: kind } = scope.filter
   const decision = scope.filter.decision === 'any' ? '' : scope.filter.decision
   const isAboutOneDefect = decision || area || parseKind(kind).region
   const criteria = {
@@ -45,6 +45,8 @@ export function exportQuery({ loss, ...scope }: ShownRecords): URLSearchParams {
     decision,
     defect_kind: isAboutOneDefect && kind,
     reason: loss?.reason,
+    // A list selects images. Applied to parts, these two criteria would select others than those of the list.
+    by_results: (verdict || interlock) && 'true',
   }
   const query = queryOf(scope)
   query.delete('ascending')
