@@ -1,5 +1,6 @@
 // A line loses parts for one reason after the other, and the Line page names each reason.
 import { mkdirSync, writeFileSync } from 'node:fs'
+import type { ListPartsResponse } from '../src/wire.gen.ts'
 import { calledDefects, Kind } from './support/api.ts'
 import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -160,6 +161,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     await decide('large-3', { kind: Kind.judgedGood })
     await decide('large-3', { id: 'correction', kind: Kind.judgedBad })
     const totals = page.locator('.line-totals')
+    const { parts } = await node.get<ListPartsResponse>('v1/parts?stopped=true')
     const partsBehind = {
       'Good parts stopped': [/^large-[12]/, /^large-[12]/],
       'Bad parts passed': [/^large-3/, /^good-0/],
@@ -168,7 +170,7 @@ async function runLine(node: AssayNode, review: ReviewPage) {
     for (const view of ['line', 'line?line=line-1&lot=L-1']) {
       for (const [hasText, serials] of Object.entries(partsBehind)) {
         await review.navigate(view)
-        await expect(totals.locator('b')).toHaveText(['37.2 %', '43', '2', '2'])
+        await expect(totals.locator('b')).toHaveText(['37.2 %', `${parts.length}`, '43', '2', '2'])
         await expect(totals).toContainText('1 of them freed by a person')
         await expect(totals).not.toContainText('Previous shift')
         await totals.getByRole('link').or(rows).filter({ hasText }).click()

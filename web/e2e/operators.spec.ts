@@ -213,7 +213,7 @@ async function boardTexts(review: ReviewPage): Promise<string[]> {
     .or(review.page.getByRole('figure'))
     .or(review.details.locator('> div, dl'))
     .allTextContents()
-  return texts.map((text) => text.replace(/\d+ (s|min)$/, ''))
+  return texts.map((text) => text.replace(/\d+ (s|min)/, ''))
 }
 
 test('a translator that ignores translate="no" leaves no old text on the page', async ({

@@ -20,9 +20,11 @@ export async function addLamp(node: AssayNode): Promise<void> {
   writeFileSync(node.path('recipes/lamp.yaml'), lampRecipe)
 }
 
+/** A bad lamp that is brighter by this much would pass. */
+const shades = 40
 let drawn = 0
 
-/** A PNG file of a lamp. No two are alike, so that none counts as the image of a frozen camera. */
+/** A PNG file of a lamp. Consecutive ones differ, so that none counts as the image of a frozen camera. */
 export async function drawLamp(page: Page, kind: Lamp): Promise<Buffer<ArrayBuffer>> {
   const draw = ([grey, n]: number[]) => {
     const image = Object.assign(document.createElement('canvas'), { width: 64, height: 64 })
@@ -32,5 +34,5 @@ export async function drawLamp(page: Page, kind: Lamp): Promise<Buffer<ArrayBuff
     pen.fillRect(8, 8, 48, 48)
     return image.toDataURL().split(',')[1]
   }
-  return Buffer.from(await page.evaluate(draw, [greys[kind], drawn++]), 'base64')
+  return Buffer.from(await page.evaluate(draw, [greys[kind], drawn++ % shades]), 'base64')
 }
