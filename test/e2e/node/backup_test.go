@@ -66,9 +66,12 @@ func TestABackupRestoresAWorkingNodeOnAnEmptyMachine(t *testing.T) {
 	}
 	testutil.WantText(t, assayd(dir, "config"), "frame_pixels: 50000000", "threads: 0", `admin_key_file: "`+dir)
 	n := testutil.NewEmptyChildNode(t, "node.data_dir="+dir, "models.dir=").Start().WaitReady()
-	if got := n.MustAssay("--json", "results"); got != results {
-		t.Errorf("got the results\n%s\nwant\n%s", got, results)
+	// The refusal is the interlock's present answer, and not a part of the record.
+	got, refusal, _ := strings.Cut(n.MustAssay("--json", "results"), `"refusal":`)
+	if want, _, _ := strings.Cut(results, `"refusal":`); got != want {
+		t.Errorf("got the results\n%s\nwant\n%s", got, want)
 	}
+	testutil.WantText(t, refusal, "PART_BEFORE_RESTORE")
 	if _, image := n.Get(
 		"/v1/results/" + string(judged.Answer.ID) + "/image",
 	); image != string(
