@@ -22,7 +22,8 @@ func TestALineThatFillsTheNodeCrowdsOutNoOtherLine(t *testing.T) {
 		var wg sync.WaitGroup
 		for seq := range uint64(3) {
 			wg.Go(func() { b.inspect(t, newJob(seq+1, "a")) })
-			synctest.Wait()
+			// Frames that end at the same instant would compete for the one place in the commit queue.
+			synctest.Sleep(5 * time.Millisecond)
 		}
 		steady := newJob(1, "a")
 		steady.Frame.Key.Line = "steady"
