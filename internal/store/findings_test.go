@@ -242,6 +242,15 @@ var findingScenarios = map[string]func(f *factory){
 		f.repair("A", "")
 		f.passesAt("A", "PASTE")
 	},
+	"the way back is open although another product had the serial first": func(f *factory) {
+		f.countSerialsPerProduct()
+		f.inspect("AOI", "1", good, withGTIN("valve"))
+		f.inspect("PASTE", "1", good, withGTIN("pump"))
+		f.inspect("AOI", "1", bad, withGTIN("pump"))
+		f.repair("1", "AOI")
+		f.vetoed(f.inspect("PASTE", "1", good, withGTIN("pump")), "")
+		f.passesAt("1", "PASTE")
+	},
 	"a station that could not judge the part is no way back": func(f *factory) {
 		f.inspect("PASTE", "A", notJudged)
 		f.inspect("AOI", "A", bad)
