@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"database/sql"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -48,6 +49,37 @@ func TestABackupHasOnlyTheSecretsOfPresentWebhooks(t *testing.T) {
 		if got := bytes.Contains(database, []byte(secret)); got != (name == "kept") {
 			t.Errorf("the backup has the secret of the webhook %q: %v", name, got)
 		}
+	}
+}
+
+func TestAnUpgradeDeletesTheSecretsOfWebhooksThatWereRemovedEarlier(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t).Start()
+	kept := addWebhook(t, n, "kept")
+	removed := addWebhook(t, n, "removed")
+	removeWebhook(t, n, "removed")
+	n.Stop()
+
+	db, err := sql.Open("sqlite", n.DataPath(datadir.DatabaseFile)+"?_busy_timeout=600000")
+	testutil.NoError(t, err)
+	defer db.Close()
+	isStored := func(secret string) (found bool) {
+		const query = "SELECT count(*) > 0 FROM shared_records WHERE instr(CAST(body AS TEXT), ?) > 0"
+		testutil.NoError(t, db.QueryRowContext(t.Context(), query, secret).Scan(&found))
+		return found
+	}
+	// Put the secret back, because version 0.7.0 kept it.
+	_, err = db.ExecContext(t.Context(), `UPDATE shared_records SET version = 1, body = ?
+		WHERE kind = 'webhook secret' AND CAST(body AS TEXT) = 'null'`, []byte(`"`+removed+`"`))
+	testutil.NoError(t, err)
+	if !isStored(removed) {
+		t.Fatal("the secret was not put back")
+	}
+
+	n.Start()
+	testutil.WaitFor(t, "the removed webhook's secret is deleted", func() bool { return !isStored(removed) })
+	if !isStored(kept) {
+		t.Error("the secret of a present webhook is deleted too")
 	}
 }
 
