@@ -14,8 +14,9 @@ import (
 )
 
 // A failed challenge stops parts without changing their rows, so the feed and the messages would not mention them. The
-// code in this file publishes these parts again: when their suspect range appears, when it is freed, and when their
-// station resumes. It works in the background, because a range may have the parts of a whole shift.
+// code in this file publishes these parts again: when their suspect range appears, when a containment takes it over,
+// when it is freed, and when their station resumes. It works in the background, because a range may have the parts of a
+// whole shift.
 
 const (
 	// suspectsConsumer names the row of the table consumers whose checkpoint is the suspectProgress. No destination can
@@ -46,6 +47,10 @@ type sweep struct {
 	// Since and Until are the capture times of a suspect range. Until is 0 for a stop.
 	Since inspection.Instant `json:"since,omitempty"`
 	Until inspection.Instant `json:"until,omitempty"`
+	// Contained is true if a containment has taken over the range.
+	Contained bool `json:"contained,omitempty"`
+	// SkipsPassed leaves out the runs that have passed, because the containment's holds publish those.
+	SkipsPassed bool `json:"skips_passed,omitempty"`
 	// Received and Number are the position of the last run that the sweep of a range has read.
 	Received int64 `json:"received,omitempty"`
 	Number   int64 `json:"number,omitempty"`
@@ -126,12 +131,13 @@ func readSuspectProgress(ctx context.Context, q Querier) (stored string, p suspe
 	stopped := fmt.Sprintf("challenge_states s WHERE %s GROUP BY s.line, s.station",
 		hasRow(fmt.Sprint("check_marks m WHERE m.line = s.line AND m.station = s.station AND m.until = ",
 			int64(trace.StillStopped))))
-	var ranges []trace.SuspectRange
+	var ranges, open []trace.SuspectRange
 	var stops []sweep
 	var revision uint64
 	err = readBatch{
 		suspectProgressQuery.firstInto(&stored),
 		selectSuspects("freed = 0").allInto(&ranges),
+		openSuspectsQuery.allInto(&open),
 		SelectRows(func(w *sweep) []Column {
 			return []Column{{"s.line", &w.Line}, {"s.station", &w.Station}}
 		}, stopped).allInto(&stops),
@@ -140,7 +146,7 @@ func readSuspectProgress(ctx context.Context, q Querier) (stored string, p suspe
 	if err == nil && stored != "" {
 		err = json.Unmarshal([]byte(stored), &p)
 	}
-	p.followRanges(ranges, revision)
+	p.followRanges(ranges, open, revision)
 	p.followStops(stops, revision)
 	if stored == "" {
 		p.Due = nil
@@ -148,17 +154,26 @@ func readSuspectProgress(ctx context.Context, q Querier) (stored string, p suspe
 	return stored, p, err
 }
 
-// followRanges makes a sweep due for each range that has appeared, changed or been freed.
-func (p *suspectProgress) followRanges(ranges []trace.SuspectRange, revision uint64) {
+// followRanges makes a sweep due for each range that has appeared, changed or been freed. The list `open` has
+// the ranges that no containment has taken over.
+func (p *suspectProgress) followRanges(ranges, open []trace.SuspectRange, revision uint64) {
 	var present []sweep
 	for _, r := range ranges {
-		present = append(present, sweep{
-			Line:     r.Line,
-			Station:  r.Station,
-			Since:    r.Taken.From,
-			Until:    r.Taken.Until,
-			Received: r.From.Add(-sweepMargin).UnixMicro(),
-		})
+		w := sweep{
+			Line:      r.Line,
+			Station:   r.Station,
+			Since:     r.Taken.From,
+			Until:     r.Taken.Until,
+			Contained: !slices.ContainsFunc(open, func(o trace.SuspectRange) bool { return o.ID == r.ID }),
+			Received:  r.From.Add(-sweepMargin).UnixMicro(),
+		}
+		present = append(present, w)
+		// A containment ends the suspicion against a run that has not passed, without putting that run on hold.
+		if i := slices.IndexFunc(p.Ranges, w.hasSameRange); i >= 0 && p.Ranges[i].Contained != w.Contained {
+			w.SkipsPassed = true
+			w.UpTo = revision
+			p.Due = append(p.Due, w)
+		}
 	}
 	for _, w := range slices.Concat(p.Ranges, present) {
 		if !slices.ContainsFunc(p.Ranges, w.hasSameRange) || !slices.ContainsFunc(present, w.hasSameRange) {
@@ -228,6 +243,9 @@ func (p *suspectProgress) readNextRuns(ctx context.Context, q Querier) (runs []t
 func (w *sweep) isAbout(run *runRow) bool {
 	if w.Until == 0 {
 		return !run.IsChallengePart && run.Event <= w.UpTo
+	}
+	if w.SkipsPassed && run.OwnVerdict() == inspection.Pass {
+		return false
 	}
 	return !run.IsChallengePart && run.Order.Start < w.Until && run.Order.Latest >= w.Since
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -105,6 +106,34 @@ func TestIntegrationFollowerLearnsOfSuspectsOnAllNodes(t *testing.T) {
 	c := &challengedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
 	c.release("every: 8h")
 	followerLearnsOfSuspects(c)
+}
+
+// The part's only image in the range has not passed, so the containment puts no hold on it.
+func TestFollowerLearnsThatAContainmentEndsASuspicion(t *testing.T) {
+	c := newChallengedStation(t, "every: 8h")
+	f := &follower{challengedStation: c}
+	c.passChallenge()
+	f.read()
+	c.inspect("unjudged", inspection.Undetermined)
+	c.inspect("good", inspection.Pass)
+	c.inspect("BAD", inspection.Pass)
+	c.passChallenge()
+	c.inspect("unjudged", inspection.Pass, atStationLast)
+	if told := f.read(); told["last/unjudged"] != "SUSPECT" {
+		t.Fatalf("the follower is told %v, want the part to be suspect", told)
+	}
+
+	r := c.wantSuspects(1)[0]
+	search := store.ContainmentSearch{ID: "c1", Scope: inspection.ContainmentScope{From: r.From, To: r.To}}
+	assign := func(undone bool) {
+		noError(t, c.s.DB().Transact(t.Context(), func(tx *store.Tx) error {
+			return tx.AssignSuspects(search, undone)
+		}))
+	}
+	assign(false)
+	f.wantTold("after the containment", map[string]string{"last/unjudged": ""})
+	assign(true)
+	f.wantTold("after its undoing", map[string]string{"last/unjudged": "SUSPECT"})
 }
 
 // An earlier version has recorded the failure, so PublishSuspects first runs after it.
