@@ -42,6 +42,8 @@ var sessionDefaults = map[string]string{
 	"jit":                             "off",
 	"max_parallel_workers_per_gather": "0",
 	"plan_cache_mode":                 "force_generic_plan",
+	// With Memoize, PostgreSQL 15.18 can compute a subquery inside a lateral join once, and use it for every row.
+	"enable_memoize": "off",
 	// Use short timeouts, so that a node that freezes or loses its network inside a transaction cannot keep the write
 	// lock.
 	"idle_in_transaction_session_timeout": "2s",
