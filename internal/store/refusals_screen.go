@@ -51,19 +51,26 @@ const (
 	ofFrames screenedTable = true
 )
 
-// screen selects the runs that the interlock may refuse, out of the given runs or the runs of the given frames.
+// screen selects the runs that the interlock may refuse, out of the given runs or the runs of the given frames. In
+// place of a replaced run, it usually screens the run that decides for the part.
 func (r *refusalReading) screen(table screenedTable, numbers []int64) Query[screenedRun] {
 	d := r.q.Dialect()
 	var sel filterSQL
 	from := d.IntegerTable(sel.addArg(JSONList(numbers)), "l")
 	if table == ofFrames {
-		from += d.LookupJoin("results", "asked", "asked.n = l.value") + d.LookupJoin("parts", "p", "p.n = asked.part")
+		from += d.LookupJoin("results", "frame", "frame.n = l.value") + d.LookupJoin("parts", "a", "a.n = frame.part")
 	} else {
-		from += d.LookupJoin("parts", "p", "p.n = l.value")
+		from += d.LookupJoin("parts", "a", "a.n = l.value")
 	}
+	// A LIMIT keeps both databases from copying a subquery's expressions into the outer query. They take long to plan.
+	limit := " LIMIT " + sel.addArg(len(numbers))
+	from = "(SELECT l.value AS asked, " + r.decidingNumber() + " AS n FROM " + from + " WHERE a.views <> '[]'" + limit +
+		") deciding" + d.LookupJoin("parts", "p", "p.n = deciding.n")
 	facts := r.store.screenSQL
-	text := "SELECT " + runColumns + ", l.value, " + strings.Join(facts[:], ", ") + " FROM " + from +
-		" WHERE p.views <> '[]' AND " + r.mayRefuse(&sel)
+	screened := fmt.Sprintf("(SELECT deciding.asked, p.n, %s AS is_marked, %s AS stop, %s AS objection, "+
+		"%s AS restore, %s AS other FROM %s%s) s", r.isMarked(&sel), facts[0], facts[1], facts[2], facts[3], from, limit)
+	text := "SELECT " + runColumns + ", s.asked, s.stop, s.objection, s.restore, s.other FROM " + screened +
+		d.LookupJoin("parts", "p", "p.n = s.n") + " WHERE s.is_marked OR s.stop + s.objection + s.restore + s.other > 0"
 	scan := func(rows *sql.Rows) (row screenedRun, err error) {
 		row.run, err = scanRunWith(rows, &row.asked, &row.stop, &row.objection, &row.restore, &row.other)
 		return row, err
@@ -71,14 +78,30 @@ func (r *refusalReading) screen(table screenedTable, numbers []int64) Query[scre
 	return NewQuery(scan, text, sel.args...)
 }
 
+// decidingNumber returns SQL for the number of the run that has replaced the run a, or else of a itself. If two
+// products may share a serial, it leaves that question to decidingRun.
+func (r *refusalReading) decidingNumber() string {
+	if r.rules.Findings.SerialsPerProduct {
+		return "a.n"
+	}
+	latest := "SELECT o.n FROM " + r.q.Dialect().Indexed("parts o", "parts_current") +
+		" WHERE o.serial = a.serial AND o.serial <> '' AND o.superseded_by = 0 AND o.line = a.line" +
+		" AND o.station = a.station AND o.replaced = 0 AND o.views <> '[]' LIMIT 1"
+	return "coalesce(CASE WHEN a.replaced = 1 AND a.carrier = 0 AND a.master = 0 THEN (" + latest + ") END, a.n)"
+}
+
 // mayRefuse returns an SQL condition that holds for every run p whose part the interlock refuses. It adds its arguments
 // to sel.
 func (r *refusalReading) mayRefuse(sel *filterSQL) string {
-	if r.hasNodeDoubts {
-		return "TRUE"
-	}
+	return rowByRow(r.isMarked(sel) + " OR " + strings.Join(r.store.screenSQL[:], " + ") + " > 0")
+}
+
+// isMarked returns the part of mayRefuse that needs only the row p. It adds its arguments to sel.
+func (r *refusalReading) isMarked(sel *filterSQL) string {
 	d := r.q.Dialect()
 	terms := []string{
+		// As an argument, this needs no new plan just when the database is recovering.
+		sel.addArg(r.hasNodeDoubts) + " = 1",
 		"p.verdict <> 'PASS'",
 		"p.standing = 1",
 		"p.serial_in_doubt = 1",
@@ -101,10 +124,7 @@ func (r *refusalReading) mayRefuse(sel *filterSQL) string {
 	for _, text := range r.rules.NoRead {
 		terms = append(terms, "upper(p.serial) LIKE "+sel.addArg(noReadPattern(text)))
 	}
-	for _, fact := range r.store.screenSQL {
-		terms = append(terms, fact+" > 0")
-	}
-	return rowByRow(strings.Join(terms, " OR "))
+	return "(" + strings.Join(terms, " OR ") + ")"
 }
 
 // noReadPattern returns a LIKE pattern for the spellings of a text in PartRules.NoRead, such as "%N%O%" for "no!". It
@@ -153,6 +173,7 @@ func newScreenSQL(d Dialect, shared bool) [4]string {
 	mayBeRestored := ifAny("restores", hasRow(restores+" AND r.instant > "+taken))
 
 	others := []string{
+		"p.verdict <> 'PASS'", // The verdict's rule comes first, so the slow conditions would decide nothing.
 		hasRow("containments WHERE " + isOpenContainment),
 		ifAny("open_requests", hasSerial+hasRow("open_requests r WHERE r.serial = p.serial AND "+atStation)),
 	}

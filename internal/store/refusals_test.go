@@ -145,11 +145,33 @@ func anotherProductIsAnotherPart(f *factory) {
 	f.wantStopped("2", "2")
 }
 
+func replacedRunsFollowTheirOwnPart(f *factory) {
+	for _, serial := range []string{"A", "B", "C"} {
+		f.inspect("FINAL", serial, good)
+	}
+	f.inspect("FINAL", "A", bad)
+	f.inspect("FINAL", "B", good)
+	f.inspect("FINAL", "C", bad)
+	page, err := f.s.WithRefusals().ListRuns(background, trace.RunQuery{})
+	f.must(err)
+	var got []string
+	for _, run := range page.Runs {
+		if run.Refusal != nil {
+			got = append(got, run.Serial+" for "+run.Refusal.Problem.Params["serial"])
+		}
+	}
+	slices.Sort(got)
+	if want := []string{"A for A", "A for A", "C for C", "C for C"}; !slices.Equal(got, want) {
+		f.t.Fatalf("the stopped runs are %q, want %q", got, want)
+	}
+}
+
 func testStoppedParts(t *testing.T, open func(*testing.T) *store.Store) {
 	for name, scenario := range map[string]func(*factory){
 		"counts and lists have the same parts":        countsAndListsHaveTheSameParts,
 		"a setting that came after the part counts":   aLaterSettingCounts,
 		"a serial of another product is another part": anotherProductIsAnotherPart,
+		"replaced runs follow their own part":         replacedRunsFollowTheirOwnPart,
 	} {
 		t.Run(name, func(t *testing.T) { scenario(&factory{t: t, s: open(t)}) })
 	}
