@@ -59,6 +59,7 @@ type plant struct {
 	bed   *testbed.Testbed
 	nodes []*node
 	peers link
+	inbox *inbox
 	cells []*cell
 	trace testutil.Buffer
 
@@ -139,6 +140,7 @@ func (p *plant) start(cells []layout) {
 	})
 	p.t.Cleanup(p.bed.Close)
 	p.bed.CreateDatabase("fsync=off") // Turn fsync off, because the simulation never cuts power to the database.
+	p.inbox = newInbox(p.t)
 	for i, l := range cells {
 		p.cells = append(p.cells, newCell(p, i, l))
 	}
@@ -179,6 +181,7 @@ func (p *plant) adopt(added *testbed.Node) *node {
 	}
 	n.Settings = []string{
 		"recipes.dir=",
+		p.inbox.setting,
 		"cluster.advertise=" + n.advertised,
 		"record.url=" + strings.Replace(p.bed.DatabaseURL, p.bed.Database.Addr(), n.Addr(databasePort), 1),
 		"arming.stations=[" + strings.Join(armed, ",") + "]",

@@ -7,22 +7,26 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // The second oracle compares every route that shows a part with the interlock, and knows no rule of its own.
 
 // reading asks one node about one part at one station.
 type reading struct {
-	ctx  context.Context
-	conn *grpc.ClientConn
-	part *assayv1.Part // part is the run for which the interlock has answered.
-	want string        // want is the interlock's problem code, or empty if the part may pass.
+	ctx   context.Context
+	conn  *grpc.ClientConn
+	addr  string // addr is the node's address for the command line.
+	inbox *inbox
+	part  *assayv1.Part // part is the run for which the interlock has answered.
+	want  string        // want is the interlock's problem code, or empty if the part may pass.
 }
 
 // readers lists the routes. Each returns an error if its answer differs from reading.want.
@@ -38,6 +42,8 @@ var readers = []struct {
 	{"the feed", reading.feed},
 	{"the export", reading.export},
 	{"the counts", reading.counts},
+	{"the latest message", reading.message},
+	{"the command line", reading.commandLine},
 }
 
 // compareReaders checks that each route gives the interlock's answer for a part. Work in the background, such as a
@@ -48,7 +54,15 @@ func (c *cell) compareReaders(node int, s *station, serial string) {
 	}
 	c.await("every reader agrees with the interlock", func() error {
 		answer := c.ask(node, s, serial)
-		r := reading{c.plant.ctx, c.plant.nodes[node].conn, answer.GetPart(), answer.GetProblem().GetCode()}
+		n := c.plant.nodes[node]
+		r := reading{
+			ctx:   c.plant.ctx,
+			conn:  n.conn,
+			addr:  n.Addr(testbed.GRPCPort),
+			inbox: c.plant.inbox,
+			part:  answer.GetPart(),
+			want:  answer.GetProblem().GetCode(),
+		}
 		// These two refusals are about something that is not in the record yet.
 		if r.part == nil || r.want == "PART_IMAGE_PENDING" || r.want == "PART_REQUEST_PENDING" {
 			return nil
@@ -141,6 +155,44 @@ func (r reading) feed() error {
 	request := &assayv1.ListPartChangesRequest{Filter: r.partFilter(), Cursor: "0", Details: true}
 	got, err := assayv1.NewPartServiceClient(r.conn).ListPartChanges(r.ctx, request)
 	return compareAll(r, err, got.GetParts()...)
+}
+
+// message checks that the newest message says whether the part is stopped. Its reason may be an earlier one.
+func (r reading) message() error {
+	got := r.inbox.latest(r.part.GetId())
+	// These refusals concern a whole station or plant, so docs/how-to/messages.md promises no message about them.
+	isUnannounced := func(p *assayv1.Part) bool {
+		return slices.Contains([]string{"SETUP", "STOPPED", "RESTORED", "IN_DOUBT"}, p.GetRefusal().GetCode())
+	}
+	switch {
+	case !r.part.GetComplete() && !r.part.GetClosed(), isUnannounced(got), isUnannounced(r.part):
+		return nil
+	case got == nil:
+		return fmt.Errorf("none has arrived, and the interlock says %q", r.want)
+	case got.GetStopped() != (r.want != ""):
+		return r.compare(got.GetStopped(), got.GetRefusal().GetProblem().GetCode())
+	}
+	return nil
+}
+
+// commandLine checks the tables of a part whose verdict is PASS. Those of other parts show the verdict.
+func (r reading) commandLine() error {
+	p := r.part
+	if p.GetVerdict() != assayv1.Verdict_VERDICT_PASS {
+		return nil
+	}
+	for _, command := range [][]string{{"parts", p.GetSerial()}, {"results", "--serial", p.GetSerial()}} {
+		args := append(command, "--all", "--line", p.GetLine(), "--station", p.GetStation(), "--addr", r.addr)
+		table, err := exec.CommandContext(r.ctx, program("assay"), args...).CombinedOutput()
+		isStopped := bytes.Contains(table, []byte(" STOPPED "))
+		if err != nil || isStopped != (r.want != "") || !bytes.Contains(table, []byte(r.want)) {
+			return errors.Join(
+				fmt.Errorf("the interlock says %q, but assay %s printed:\n%s", r.want, args[0], table),
+				err,
+			)
+		}
+	}
+	return nil
 }
 
 func (r reading) export() error {
