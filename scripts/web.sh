@@ -56,7 +56,8 @@ screenshots() {
     exit 1
   fi
   E2E_FULL=1 E2E_SCREENSHOTS=build/screenshots browser_tests \
-    screenshots belt.spec cameras classify cluster collection.spec detect.spec filmstrip gauging give-class jobs local losses many-parts objects product proposals start stats stopped system teach.spec thresholds versions
+    screenshots belt.spec cameras classify cluster collection.spec detect.spec filmstrip gauging give-class \
+    jobs local losses many-parts objects product proposals start stats stopped system teach.spec thresholds versions
   local file
   for file in docs/images/{,tutorial/}*.png; do
     cp "build/screenshots/$(basename "$file")" "$file"

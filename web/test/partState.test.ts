@@ -75,3 +75,22 @@ test('only an unrepaired defect of another line needs a repair there', () => {
   ]
   expect(others.filter(needs)).toEqual([])
 })
+
+test('a defect lists the repairs of its part that other stations have recorded', () => {
+  const repair = (id: string, hour: number) => ({
+    id,
+    by: 'Li',
+    recordedBy: '',
+    code: '',
+    note: '',
+    at: `2027-01-04T${hour}:00:00Z`,
+  })
+  const here = [run(1, { product: 'board', repairs: [repair('everywhere', 12)] })]
+  const elsewhere = [
+    run(2, { repairs: [repair('at the packer', 11), repair('everywhere', 12)] }),
+    run(3, { carrier: true, repairs: [repair('of a tray', 10)] }),
+    run(4, { product: 'cover', repairs: [repair('of another product', 10)] }),
+  ]
+  const listed = partState('top 1', here, elsewhere)?.repairs.map(({ id }) => id)
+  expect(listed).toEqual(['at the packer', 'everywhere'])
+})

@@ -30,7 +30,9 @@ function usePartState({ result }: ReviewItem): {
       const runs = await listRuns(result, abort.signal).catch(() => undefined)
       if (abort.signal.aborted) return
       setLoaded((last) =>
-        runs ? { state: partState(result.id, runs) } : { ...last, failed: true },
+        runs
+          ? { state: partState(result.id, runs.here, runs.elsewhere) }
+          : { ...last, failed: true },
       )
       timer = setTimeout(() => void load(), pollInterval)
     }

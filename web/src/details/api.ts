@@ -32,11 +32,15 @@ const partKey = ({ frame, key }: Result) => ({
   station: key?.station ?? '',
 })
 
-/** The last runs of a result's serial at its station, newest first. The result must have a serial. */
-export async function listRuns(result: Result, signal: AbortSignal): Promise<Part[]> {
-  const query = { ...partKey(result), page_size: 50 }
-  const { parts } = await call('GET /v1/parts', { query, signal })
-  return parts
+/** The last runs of a result's serial, at its station and at others, newest first. The result must have a serial. */
+export async function listRuns(
+  result: Result,
+  signal: AbortSignal,
+): Promise<{ here: Part[]; elsewhere: Part[] }> {
+  const { serial, line, station } = partKey(result)
+  const { parts } = await call('GET /v1/parts', { query: { serial, page_size: 200 }, signal })
+  const isHere = (run: Part) => run.line === line && run.station === station
+  return { here: parts.filter(isHere), elsewhere: parts.filter((run) => !isHere(run)) }
 }
 
 /** Records a repair of a result's part at its station. It may be repeated under the same id. */

@@ -21,8 +21,23 @@ function severity(finding: StandingFinding): number {
   return finding.repaired ? 0 : 1
 }
 
+/** The repairs of a run's part, oldest first, at whichever station they were recorded. */
+function repairsOf(latest: Part, elsewhere: Part[]): Repair[] {
+  const isSamePart = (run: Part) =>
+    !run.carrier &&
+    !latest.carrier &&
+    (!run.product || !latest.product || run.product === latest.product)
+  const repairs = [latest, ...elsewhere.filter(isSamePart)].flatMap((run) => run.repairs)
+  const distinct = new Map(repairs.map((repair) => [repair.id, repair]))
+  return [...distinct.values()].sort((a, b) => Date.parse(a.at ?? '') - Date.parse(b.at ?? ''))
+}
+
 /** The state of a frame's part, from the runs of its serial at its station. Undefined if no run decides about it. */
-export function partState(resultId: string, runs: Part[]): PartState | undefined {
+export function partState(
+  resultId: string,
+  runs: Part[],
+  elsewhere: Part[] = [],
+): PartState | undefined {
   const own = runs.find((run) => run.views.some((view) => view.resultIds.includes(resultId)))
   const latest = runs.find((run) => !run.replaced)
   // Each run of a reusable carrier is another part, and a repair would reach the last one.
@@ -37,7 +52,7 @@ export function partState(resultId: string, runs: Part[]): PartState | undefined
     repairable: !latest.standing.every(isHold),
     awaitsRun:
       latest.standing.length > 0 && latest.standing.every((finding) => severity(finding) === 0),
-    repairs: latest.repairs,
+    repairs: repairsOf(latest, elsewhere),
   }
 }
 

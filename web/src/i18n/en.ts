@@ -214,7 +214,9 @@ export const en = (part: string) => ({
   language: '中文',
   takeover: {
     title: 'This node was restored from a backup, and has not taken over.',
-    hint: 'It connects to no camera, I/O module or bucket, and its messages wait. Users and keys may only read and inspect. Confirm the takeover only after the old node has stopped, and never in a rehearsal.',
+    hint:
+      'It connects to no camera, I/O module or bucket, and its messages wait. Users and keys may only read and inspect. ' +
+      'Confirm the takeover only after the old node has stopped, and never in a rehearsal.',
     confirm: 'Confirm takeover',
     logIn: 'Log in as an admin to confirm',
     orRun: 'or run',

@@ -25,7 +25,8 @@ export const en = {
   original: 'Technical message',
   elsewhere: (n: number) => `Warnings that are shown on a station or product: ${n}`,
   mayBeCarrier: (refusal: string) =>
-    `${refusal} This serial keeps coming back. If it is that of a reusable carrier, such as a tray, ask an admin to list the stations that read it in \`parts.carrier_stations\`.`,
+    `${refusal} This serial keeps coming back. ` +
+    `If it is that of a reusable carrier, such as a tray, ask an admin to list the stations that read it in \`parts.carrier_stations\`.`,
   /** The labels of the links in remedies.ts. */
   links: {
     part: 'Open the part',

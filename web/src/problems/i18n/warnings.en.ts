@@ -69,7 +69,8 @@ export const warnings = {
   SETTINGS_EDIT_UNUSED: (p: Params) =>
     `The section \`${p.section}\` of the configuration file is not used, because the plant has other settings. Remove the section, or bring it up to date.`,
   RETENTION_UNCONFIRMED: (p: Params) =>
-    `The node’s configuration file would delete ${'results' in p ? `about ${p.results} results and ${p.images} images` : 'history'} for good, so the node keeps results and images for as long as before. Undo the edit, or let an admin confirm it with \`${p.command}\`.`,
+    `The node’s configuration file would delete ${'results' in p ? `about ${p.results} results and ${p.images} images` : 'history'} ` +
+    `for good, so the node keeps results and images for as long as before. Undo the edit, or let an admin confirm it with \`${p.command}\`.`,
   TIME_ZONE_MISSING:
     'The plant has no time zone, so printed dates and shifts could change on another PC. Set `stats.time_zone` in the configuration file.',
   CONFIGURATION_COPY_INCOMPLETE:

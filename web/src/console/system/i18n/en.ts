@@ -218,7 +218,8 @@ export const en = {
   },
   takeover: {
     effect:
-      'These users and keys have come back with the backup, and will get their full rights. If one was removed or revoked after the backup, do that again first.',
+      'These users and keys have come back with the backup, and will get their full rights. ' +
+      'If one was removed or revoked after the backup, do that again first.',
     credentials: 'Users and keys from the backup',
     none: 'No users or keys have come back.',
     kind: 'Kind',
@@ -341,7 +342,8 @@ export const en = {
     takeover:
       'The restored node connects to no device until an admin confirms the takeover, so you can rehearse a restore while the line runs.',
     afterRestore:
-      'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed. Keys that were revoked and users who were removed after the backup are back.',
+      'After a restore, the interlock refuses all earlier parts, until they are inspected again or freed. ' +
+      'Keys that were revoked and users who were removed after the backup are back.',
     cluster:
       'This node keeps its results in PostgreSQL. Back that database up with its own programs.',
   },
