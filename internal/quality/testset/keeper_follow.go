@@ -115,7 +115,9 @@ func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.Te
 	if err != nil {
 		return err
 	}
-	if !old.Pinned {
+	// A rollback tries the defects that were confirmed after a given time, so a new defect gets the decision's time.
+	isNewDefect := old.Kind.Truth() != inspection.TruthDefective && now.Kind.Truth() == inspection.TruthDefective
+	if !old.Pinned || isNewDefect {
 		label = append(label, store.Column{"author", now.By}, store.Column{"at", store.Micros(now.At)})
 	}
 	return t.Update("test_items", label, store.Column{"test_set", old.set}, store.Column{"id", old.ID})

@@ -168,6 +168,24 @@ func TestOwnSetFollowsTheDecisions(t *testing.T) {
 	})
 }
 
+func TestAddedImageThatBecomesADefectHasTheTimeOfThatDecision(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		p.inspect(1, inspection.Pass, 100, nil)
+		good := p.decide(1, inspection.JudgedGood)
+		_, err := p.AddMatching(p.t.Context(), testset.Change{Set: "board:all", By: "eve"}, inspection.Query{})
+		p.check(err)
+		p.withdraw(1, good)
+		released := time.Now().Add(time.Hour)
+		p.ahead.Store(int64(2 * time.Hour))
+		p.decide(1, inspection.Escape)
+		p.want("board:all", "escape:1")
+		_, items, err := p.Items(p.t.Context(), "board:all")
+		if p.check(err); items[0].By != "anna" || items[0].At.Before(released) {
+			p.t.Errorf("the defect is by %s at %v, want by anna after %v", items[0].By, items[0].At, released)
+		}
+	})
+}
+
 func TestViewThatPassedIsNoEscapeWhereAnotherShowsTheDefect(t *testing.T) {
 	onBothDatabases(t, func(p *plant) {
 		for seq, view := range map[uint64]string{1: "top", 2: "bottom"} {
