@@ -42,7 +42,10 @@ partly_concurrent_others=(
   ./internal/plant/settings ./internal/report/alarm/monitor
 )
 # SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.
-race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0')
+# The driver, modernc.org/sqlite, stays instrumented. The linker may take its copy of the generic code of sync.Map for
+# the whole program, and the detector would then miss what a sync.Map synchronises, and report races that are none.
+race=(-race '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0'
+  '-gcflags=modernc.org/sqlite=-dwarf=false -d=checkptr=0')
 
 # With fewer garbage collections, the Go tools and the tests need less CPU time. The limit keeps large heaps in bounds.
 export GOGC=400 GOMEMLIMIT=2GiB
