@@ -12,6 +12,9 @@ import (
 // into it.
 const incarnation = "extract(epoch FROM pg_postmaster_start_time())::text || '/' || server.tableoid::text"
 
+// ServerGeneration is an SQL expression whose value changes whenever the shared database may have lost commits.
+const ServerGeneration = "(SELECT " + incarnation + " || '/' || generation FROM server WHERE one = 1)"
+
 // serverRow is the state of the shared database as a whole.
 type serverRow struct {
 	// oldest is the oldest schema version that is still compatible. Nodes built for an earlier schema cannot use this

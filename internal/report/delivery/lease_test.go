@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -87,6 +88,19 @@ func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	if err := a.RenewConsumer(t.Context(), at, &lease, time.Second); !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("got %v, want ErrStale", err)
 	}
+}
+
+// A node's pools share their idle sessions, so a busy node renews a lease in another session than it took it in.
+func TestIntegrationLeaseIsRenewedWhileAReaderHasItsSession(t *testing.T) {
+	a := openShared(t, pgtest.Database(t), "a")
+	at, lease, err := a.AcquireConsumer(t.Context(), "mes", time.Hour)
+	must(t, err)
+	must(t, a.DB().Search(t.Context(), func(ctx context.Context, q store.Querier) error {
+		if _, err := store.SelectValues[int]("SELECT 1").One(ctx, q); err != nil {
+			return err
+		}
+		return a.RenewConsumer(ctx, at, &lease, time.Hour)
+	}))
 }
 
 // A restore rewinds the database, so new parts can get revision numbers that the consumer's cursor has already passed.

@@ -12,14 +12,11 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// serverBackend is an SQL expression whose value identifies the current connection to PostgreSQL.
-const serverBackend = "concat(pg_postmaster_start_time(), ' ', pg_backend_pid())"
-
 // ConsumerLease gives one node of a cluster the exclusive right to deliver messages to a receiver.
 //
 // If the database loses commits, it reuses event numbers, and the holder's in-memory cursor would skip the new events.
-// So the lease ends at any sign of such a loss: a broken connection, or a missing renewal. The next lease reloads the
-// cursor from the database.
+// So the lease ends at any sign of such a loss: a new store.ServerGeneration, which the column backend holds, or a
+// missing renewal. The next lease reloads the cursor from the database.
 type ConsumerLease struct {
 	Holder   string // name of the node
 	Acquired bool   // whether the caller has acquired the lease
@@ -62,7 +59,7 @@ func (s SQLStore) AcquireConsumer(
 		return t.Update("consumer_leases", []store.Column{
 			{"holder", l.Holder},
 			{"renewals", l.renewals},
-			{"backend", store.Compute(serverBackend)},
+			{"backend", store.Compute(store.ServerGeneration)},
 			{"expires_at", store.Compute(store.ServerMicros+" + %s", ttl.Microseconds())},
 		}, store.Column{"name", name})
 	})
@@ -134,7 +131,8 @@ func (s SQLStore) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLeas
 		found, err := t.TryUpdate("consumer_leases", []store.Column{
 			{"renewals", l.renewals + 1},
 			{"expires_at", store.Compute(store.ServerMicros+" + %s", ttl.Microseconds())},
-		}, store.Column{"name", c.Name}, store.Column{"renewals", l.renewals}, store.Column{"backend", store.Compute(serverBackend)})
+		}, store.Column{"name", c.Name}, store.Column{"renewals", l.renewals},
+			store.Column{"backend", store.Compute(store.ServerGeneration)})
 		if err != nil || !found {
 			return cmp.Or(err, inspection.ErrStale)
 		}
