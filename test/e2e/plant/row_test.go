@@ -51,10 +51,11 @@ func (c *cell) rework(op operation) {
 		c.remedyTime = time.Since(began) / 4
 		for i, s := range c.stations {
 			at := operation{node: op.node, station: i}
+			c.goLive(at)
+			c.liftStops(at)
 			if own := c.recipes[c.recipeAt(i)]; s.recipe != own {
 				c.order(at, own)
 			}
-			c.goLive(at)
 			c.passChallenge(at)
 		}
 		serial := "R" + c.newID()
@@ -75,6 +76,18 @@ func (c *cell) rework(op operation) {
 		_ = c.conveyAlong(op, serial, op.station, op.station) // The oracle forbids a pass.
 		return c.returnRepaired(op, serial)
 	})
+}
+
+// liftStops runs the challenge of each recipe under which op.station has stopped. No other recipe can lift that stop.
+func (c *cell) liftStops(op operation) {
+	for _, challenge := range c.challenges(c.stations[op.station]) {
+		for _, r := range c.recipes {
+			if challenge.GetStopped() && r.name == challenge.GetRecipe() {
+				c.order(op, r)
+				c.passChallenge(op)
+			}
+		}
+	}
 }
 
 // returnRepaired repairs a part that has failed at op.station, and takes it along the whole row.
