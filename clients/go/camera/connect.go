@@ -49,9 +49,11 @@ func (s *Stream) hasWork() bool {
 	return s.ctx.Err() == nil && !(s.closed && s.drained())
 }
 
-// connect tries every address once, in order, and returns the first usable link, or nil.
+// connect tries every address once, in order, and returns the first link to a node that is ready, or nil. If no node is
+// ready and the stream has waited ReadyWait, it returns a link to the first node that is still loading the recipe.
 func (s *Stream) connect() *link {
 	var errs []error
+	var loading []string
 	permanentRefusals := 0
 	addrs := s.addresses()
 	for _, addr := range addrs {
@@ -62,6 +64,7 @@ func (s *Stream) connect() *link {
 		if err == nil && !s.acceptLink(l) {
 			err = fmt.Errorf("connect to %s: recipe %s: %w", addr, s.cfg.Recipe, inspection.ErrNotReady)
 			l.close(err)
+			loading = append(loading, addr)
 		}
 		if err == nil {
 			return l
@@ -73,6 +76,13 @@ func (s *Stream) connect() *link {
 		if isPermanentRefusal(err) {
 			permanentRefusals++
 		}
+	}
+	if len(loading) > 0 && s.readyWaitOver() {
+		l, err := s.dial(s.ctx, loading[0])
+		if err == nil {
+			return s.preferHolder(l)
+		}
+		errs = append(errs, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,8 +119,7 @@ func (s *Stream) canJudge(w *assayv1.Welcome) bool {
 	return r.GetReady() || r == nil && s.cfg.Recipe == ""
 }
 
-// acceptLink reports whether to use a newly opened connection. It refuses a node that is still loading the recipe,
-// unless the stream has already waited ReadyWait for a ready node.
+// acceptLink reports whether to use a newly opened connection. It refuses a node that is still loading the recipe.
 //
 // It accepts a node that does not know the recipe, because waiting would not help. That node will record the error.
 func (s *Stream) acceptLink(l *link) bool {
@@ -123,6 +132,13 @@ func (s *Stream) acceptLink(l *link) bool {
 	if s.notReadySince.IsZero() {
 		s.notReadySince = time.Now()
 	}
+	return false
+}
+
+// readyWaitOver reports whether ReadyWait has passed since acceptLink first refused a node.
+func (s *Stream) readyWaitOver() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return time.Since(s.notReadySince) >= s.cfg.ReadyWait
 }
 

@@ -594,7 +594,7 @@ func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 		other := newNode(t, nil)
 		s := connected(t, testStream(t, func(c *StreamConfig) {
 			c.HomeRetry = 2 * time.Millisecond
-			c.ReadyWait = time.Millisecond
+			c.ReadyWait = 0
 		}, home.addr, other.addr))
 		poll.UntilTrue(t, "many looks at home", func() bool {
 			settled(t, send(t, s, testFrame("a")))
