@@ -156,7 +156,8 @@ function WhyNotGood({ request, classLabel }: AnswerProps) {
 
 function Answer({ request, classLabel }: AnswerProps) {
   const text = useTexts(texts).plc
-  if (request.ok) return <Status tone="good">OK</Status>
+  // This is what the PLC was told. It is not green, because the part may have been stopped since.
+  if (request.ok) return <Status tone="neutral">OK</Status>
   if (!request.decided) {
     const awaited = request.armedAfter ? text.noImageYet : text.notArmedYet
     return <Status tone="neutral">{request.imageAfter ? text.judging : awaited}</Status>
