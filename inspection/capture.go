@@ -19,6 +19,9 @@ func (i Instant) Sub(earlier Instant) time.Duration {
 // MaxAge means that the image could be of any age.
 const MaxAge = 60 * 365 * 24 * time.Hour
 
+// MaxArrivalGap is the longest time between two looks into a folder for which a new file has Frame.SeenArriving.
+const MaxArrivalGap = time.Minute
+
 // Capture records what the node knows about when an image was taken and who sent it.
 type Capture struct {
 	// Received is when the image arrived, by the node's monotonic clock.

@@ -222,6 +222,9 @@ type Frame struct {
 	// Backdated is true for a file that is dated earlier than its sender last saw the folder without it. Either the file
 	// was moved there, or the camera's clock is behind. It is not stored.
 	Backdated bool `json:"-"`
+	// SeenArriving is true for a file that appeared between two close looks of its sender into the folder, so it cannot
+	// have waited there.
+	SeenArriving bool `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

@@ -53,6 +53,9 @@ type Job struct {
 	// WrongSettings explains how the camera's settings differed from those that the recipe requires. If it is set, the
 	// frame is not judged.
 	WrongSettings string
+	// Invalid is a fault of the request that the receiving node has noticed, and wraps ErrImage or ErrInvalid. If it is
+	// set, the frame is recorded as UNDETERMINED.
+	Invalid error
 	// HasIdempotencyKey is true if the frame came in a unary call whose sender chose the frame's key. Another node may
 	// then be receiving the same key.
 	HasIdempotencyKey bool

@@ -147,7 +147,8 @@ const (
 	ReasonSerialConflict Reason = "SERIAL_CONFLICT"
 	// ReasonSuspect means that the part's verdict cannot be trusted, because the station later failed its challenge.
 	ReasonSuspect Reason = "SUSPECT"
-	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
+	// ReasonInvalid means that the frame's header is invalid. A streamed frame is then answered, but not recorded under
+	// its key.
 	ReasonInvalid  Reason = "INVALID"
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node
 )

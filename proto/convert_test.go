@@ -215,6 +215,7 @@ func TestRoundTrips(t *testing.T) {
 			r.Frame.DeliberateRepeat = false
 			r.Frame.Sample = false
 			r.Frame.Backdated = false
+			r.Frame.SeenArriving = false
 			r.Frame.CameraSerial = "" // It is stored only so that a known part can confirm the camera.
 			i.Ref = ""
 			i.Node = ""

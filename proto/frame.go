@@ -72,6 +72,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		DeliberateRepeat: f.DeliberateRepeat,
 		Sample:           f.Sample,
 		Backdated:        f.Backdated,
+		SeenArriving:     f.SeenArriving,
 		Fields:           f.Fields.Map(),
 	}
 }
@@ -117,6 +118,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		DeliberateRepeat: h.GetDeliberateRepeat(),
 		Sample:           h.GetSample(),
 		Backdated:        h.GetBackdated(),
+		SeenArriving:     h.GetSeenArriving(),
 	}
 	f.Fields, _ = inspection.NewFields(h.GetFields())
 	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {

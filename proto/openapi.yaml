@@ -15201,6 +15201,9 @@ components:
           allOf:
             - $ref: '#/components/schemas/InterlockAnswer'
           description: Whether the part may move on. Absent unless the request has set `interlock`.
+        warning:
+          type: string
+          description: Names the fields of an HTTP form that look like a misspelt field of the request. Empty if there are none.
       description: The recorded result of one image.
       required:
         - verdict
@@ -15215,6 +15218,7 @@ components:
         - repeated
         - recipe
         - objects
+        - warning
     InstallAddonForm:
       type: object
       properties:

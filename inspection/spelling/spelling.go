@@ -46,3 +46,13 @@ func editDistance(a, b string, limit int) int {
 	}
 	return min(row[len(b)], limit)
 }
+
+// WithinOneTypo reports whether a and b are equal, or differ by one byte that is added, left out, replaced, or swapped
+// with its neighbour. That is a Damerau-Levenshtein distance of at most 1.
+func WithinOneTypo(a, b string) bool {
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	isSwapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0] && a[2:] == b[2:]
+	return isSwapped || editDistance(a, b, 2) < 2
+}

@@ -204,6 +204,15 @@ func TestInvalidIdentityIsAnError(t *testing.T) {
 	})
 }
 
+func TestInvalidJobIsRecordedAndDoesNotPass(t *testing.T) {
+	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
+		job := newJob(1, "a")
+		job.Invalid = inspection.ErrInvalid
+		check(t, "answer", b.inspect(t, job),
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonInvalid, true, false})
+	})
+}
+
 func TestLateEngine(t *testing.T) {
 	withFixture(t, after(3*budget, inspection.Fail), slowCommit(time.Millisecond), func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
@@ -14,8 +15,6 @@ type inFlightFrame struct {
 	image  *inspection.Buffer
 	xxh128 string // the image's checksum
 	size   int    // the image's size in bytes
-	// invalid is the error from Image.Validate, which checks the image without decoding it.
-	invalid error
 	// hasSlot is true if the frame fitted within the limit Config.InFlight. Otherwise the frame is recorded as
 	// OVERLOADED.
 	hasSlot bool
@@ -45,10 +44,10 @@ func newInFlightFrame(job inspection.Job, xxh128 string, hasSlot bool) *inFlight
 		job:     job,
 		xxh128:  xxh128,
 		size:    im.Data.Len(),
-		invalid: im.Validate(),
 		hasSlot: hasSlot,
 		done:    make(chan struct{}),
 	}
+	f.job.Invalid = cmp.Or(job.Invalid, im.Validate())
 	f.job.Frame.Image.Data = nil
 	if hasSlot {
 		f.image = im.Data.Ref()

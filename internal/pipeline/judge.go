@@ -95,8 +95,8 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	if f.job.Recipe == nil {
 		return c.judgeWithoutRecipe(f.job), true
 	}
-	if f.invalid != nil {
-		return inspection.ErrorJudgement(f.job, f.invalid, c.cfg.Node, time.Now()), true
+	if f.job.Invalid != nil {
+		return inspection.ErrorJudgement(f.job, f.job.Invalid, c.cfg.Node, time.Now()), true
 	}
 	if f.job.WrongSettings != "" {
 		return c.ruleJudgement(f.job, inspection.ReasonCameraSettings, f.job.WrongSettings), true

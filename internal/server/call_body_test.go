@@ -124,6 +124,74 @@ func TestCallTakesTheFieldsOfAForm(t *testing.T) {
 	}
 }
 
+func TestCallUnderstandsAFormFieldHoweverItIsSpelt(t *testing.T) {
+	ts := startServer(t, nil)
+	form := formOf(asFile, jpegStart, `name="Serial"`, "SN1", `name="runId"`, "R", `name="CAMERA-SERIAL"`, "C",
+		`name="field.cavity"`, "3", `name="Fields[Mould no]"`, "M7", `name="field"`, "shift=B")
+	code, body := ts.do(t, "POST", "/v1/inspect?recipe=pcb&serial=SN1", form, "Content-Type", formType)
+	if code != http.StatusOK || strings.Contains(body, "unknown") {
+		t.Fatalf("got %d %s, want no warning", code, body)
+	}
+	job := ts.pipeline.newestJob()
+	if f := job.Frame; job.Invalid != nil || f.Serial != "SN1" || f.RunID != "R" || f.CameraSerial != "C" ||
+		f.Fields != `{"Mould no":"M7","cavity":"3","shift":"B"}` {
+		t.Errorf("got %+v and the fault %v, want all fields of the form", f, job.Invalid)
+	}
+	if code, body := ts.do(t, "POST", "/v1/inspect?recipe=pcb&serial=SN2", form, "Content-Type", formType); code != 400 {
+		t.Errorf("two serials: got %d %s, want 400", code, body)
+	}
+}
+
+func TestCallWarnsOfAMisspeltFormField(t *testing.T) {
+	ts := startServer(t, nil)
+	for _, c := range []struct {
+		name, query, serial string
+		warns, isInvalid    bool
+	}{
+		{name: "seriall", serial: "X", warns: true, isInvalid: true},
+		{name: "serail", serial: "X", warns: true, isInvalid: true},
+		{name: "Serial Number", serial: "X", warns: true, isInvalid: true},
+		{name: "seriall", query: "&serial=SN1", serial: "SN1", warns: true},
+		{name: "veiw", warns: true},
+		{name: "lot_no", warns: true},
+		{name: "submit"},
+		{name: "series"},
+		{name: "material"},
+		{name: "id"},
+	} {
+		form := formOf(asFile, jpegStart, `name="`+c.name+`"`, "X")
+		code, body := ts.do(t, "POST", "/v1/inspect?recipe=pcb"+c.query, form, "Content-Type", formType)
+		if code != http.StatusOK || strings.Contains(body, "is unknown") != c.warns {
+			t.Errorf("%+v: got %d %s", c, code, body)
+		}
+		job := ts.pipeline.newestJob()
+		if job.Frame.Serial != c.serial || (job.Invalid != nil) != c.isInvalid {
+			t.Errorf("%+v: got the serial %q and the fault %v", c, job.Frame.Serial, job.Invalid)
+		}
+	}
+}
+
+func TestStreamedFileWithASecondImageIsNotJudged(t *testing.T) {
+	ts := startServer(t, nil)
+	camera := ts.dial(t, "cam")
+	file := encodeWith(t, png.Encode, rampImage(16))
+	for i, c := range []struct {
+		image     string
+		format    assayv1.ImageFormat
+		isInvalid bool
+	}{
+		{file, assayv1.ImageFormat_IMAGE_FORMAT_PNG, false},
+		{file + file, assayv1.ImageFormat_IMAGE_FORMAT_PNG, true},
+		{file + file, assayv1.ImageFormat_IMAGE_FORMAT_RAW, false},
+	} {
+		camera.sendFrame(uint64(i+1), []byte(c.image), func(h *assayv1.FrameHeader) { h.Format = c.format })
+		camera.recvAnswer()
+		if got := ts.pipeline.newestJob().Invalid; (got != nil) != c.isInvalid {
+			t.Errorf("frame %d: got the fault %v, want one: %t", i+1, got, c.isInvalid)
+		}
+	}
+}
+
 func TestCallRefusesWhatIsNotOneImage(t *testing.T) {
 	const limit = 1 << 16
 	ts := startServer(t, func(c *server.Config) {

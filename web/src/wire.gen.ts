@@ -6764,6 +6764,8 @@ export interface components {
             objects: components["schemas"]["ObjectResult"][];
             /** @description Whether the part may move on. Absent unless the request has set `interlock`. */
             interlock?: components["schemas"]["InterlockAnswer"];
+            /** @description Names the fields of an HTTP form that look like a misspelt field of the request. Empty if there are none. */
+            warning: string;
         };
         /** @description A multipart form. */
         InstallAddonForm: {

@@ -23,7 +23,7 @@ type FrameRow struct {
 	// Levels converts the image to 8 bits per sample if it has more.
 	Levels formats.Levels
 	// Err says why the row is faulty, and wraps inspection.ErrInvalid. The row's image must then not be judged. Frame has
-	// the cells that are valid, unless it is unclear to which column each cell belongs.
+	// the cells that are valid, or only the serial if it is unclear to which column each cell belongs.
 	Err error
 	// FieldErr says why one of the plant's fields was left out. The image is judged all the same.
 	FieldErr error
@@ -218,7 +218,9 @@ func (h header) validate() error {
 // readRow converts the cells of one row. splitErr is the error of splitCells.
 func (h header) readRow(cells []string, splitErr error) (row FrameRow) {
 	if err := cmp.Or(splitErr, h.checkShape(cells)); err != nil {
-		return FrameRow{File: h.guessFile(cells), Err: fmt.Errorf("%w: %w", inspection.ErrInvalid, err)}
+		row = h.salvage(cells)
+		row.Err = fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+		return row
 	}
 	row.Frame.Fields, row.FieldErr = h.readFields(cells)
 	for i, name := range h.columns {
@@ -265,17 +267,40 @@ func (h header) checkShape(cells []string) error {
 	return nil
 }
 
-// guessFile returns the image of a row whose cells may have slipped into other columns.
-func (h header) guessFile(cells []string) string {
+// salvage returns the image and the serial of a row whose cells may have slipped into other columns. Without the
+// serial, an earlier PASS of the part would stand, although its new image is not judged.
+//
+// The serial's cell is counted from the nearest place that is certain: the file's cell, the row's start, or the end of a
+// row with too many cells. A slip is least likely on the shortest way.
+func (h header) salvage(cells []string) (row FrameRow) {
+	for len(cells) > len(h.columns) && cells[len(cells)-1] == "" {
+		cells = cells[:len(cells)-1]
+	}
+	excess := len(cells) - len(h.columns)
 	cells = slices.Concat(cells, make([]string, len(h.columns)))
-	file := cells[slices.Index(h.columns, "file")]
-	if at := slices.IndexFunc(cells, formats.HasImageExtension); at >= 0 && !formats.HasImageExtension(file) {
-		file = cells[at]
+	fileColumn := slices.Index(h.columns, "file")
+	fileAt := fileColumn
+	if at := slices.IndexFunc(cells, formats.HasImageExtension); at >= 0 && !formats.HasImageExtension(cells[fileAt]) {
+		fileAt = at
 	}
-	if file == "" {
-		return ""
+	if cells[fileAt] != "" {
+		row.File = slashed(cells[fileAt])
 	}
-	return slashed(file)
+
+	column := slices.Index(h.columns, "serial")
+	at := column + fileAt - fileColumn
+	distance := max(column-fileColumn, fileColumn-column)
+	if column+1 < distance {
+		at = column
+		distance = column + 1
+	}
+	if excess > 0 && len(h.columns)-column < distance {
+		at = column + excess
+	}
+	if column >= 0 && at >= 0 && utf8.ValidString(cells[at]) {
+		_ = setCell(&row, "serial", cells[at]) // An invalid serial stays empty, and the row is faulty anyway.
+	}
+	return row
 }
 
 // maxListedErrors is the maximum number of errors in an errorList. Further errors are usually repeats of the same

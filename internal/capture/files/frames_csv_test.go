@@ -53,6 +53,23 @@ func TestReadFramesCSVNamesEveryFault(t *testing.T) {
 	}
 }
 
+func TestFaultyRowKeepsItsSerial(t *testing.T) {
+	for _, table := range []string{
+		"file,serial\na.jpg,SN1,extra",
+		"file,serial,lot\na.jpg,SN1",
+		"file,serial,lot\na.jpg,SN1,1,5",
+		"file,lot,serial\na.jpg,1,5,SN1,,",
+		"serial,lot,file\nSN1,1,5,a.jpg",
+		"lot,file,serial,view\n1,5,a.jpg,SN1,top",
+		"file,lot,serial,view\na.jpg,3/4\" BSP,SN1,top",
+	} {
+		rows, _, err := ReadFramesCSV([]byte(table))
+		if err != nil || len(rows) != 1 || rows[0].Err == nil || rows[0].File != "a.jpg" || rows[0].Frame.Serial != "SN1" {
+			t.Errorf("%q: got %+v, %v; want a faulty row for a.jpg and SN1", table, rows, err)
+		}
+	}
+}
+
 func TestReadFramesCSVCountsLinesAsAnEditorDoes(t *testing.T) {
 	rows, columns, err := ReadFramesCSV([]byte("serial,file\n\n\"a\",1.jpg\n\nb , 2.jpg \n"))
 	if err != nil {

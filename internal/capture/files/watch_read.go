@@ -56,6 +56,7 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 	}
 	acq.Frame.Sample = w.cfg.Paced
 	acq.Frame.Backdated = acq.Frame.CapturedAt.IsZero() && info.ModTime().Before(f.missingAt)
+	acq.Frame.SeenArriving = f.since.Sub(f.missingAt) < inspection.MaxArrivalGap
 	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
 	acq.Frame.Image = image
 	acq.Frame.Age = time.Since(f.since)

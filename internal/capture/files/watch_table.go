@@ -244,7 +244,7 @@ func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, erro
 	row, listed := t.rows[name]
 	switch {
 	case row.Err != nil && row.isOpen:
-		return FrameRow{}, faultyRow(row.Err)
+		return row.FrameRow, faultyRow(row.Err) // If the row is never finished, the image is lost under its serial.
 	case t.cfg.CSV == "" || listed && !row.identifies():
 		return row.FrameRow, nil
 	case !listed:

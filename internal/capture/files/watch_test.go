@@ -148,6 +148,43 @@ func TestWatchReadsCompleteFileAtSecondScan(t *testing.T) {
 	wantError(t, b.Settle(acq, true), inspection.ErrInvalid, "P-17.jpg", "settled already")
 }
 
+func TestWatchSeesAFileArriveOnlyBetweenCloseScans(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	for i, c := range []struct {
+		name  string
+		pause time.Duration
+		want  bool
+	}{{"at-the-start.jpg", 0, false}, {"running.jpg", 0, true}, {"after-an-outage.jpg", time.Hour, false}} {
+		b.now = b.now.Add(c.pause)
+		b.write(c.name, testJPEG(t, uint64(i)), 0)
+		b.want()
+		if got := b.want(c.name)[0].Frame.SeenArriving; got != c.want {
+			t.Errorf("%s: seen arriving is %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestWatchLosesTheImageOfAFaultyRowUnderItsSerial(t *testing.T) {
+	for _, end := range []string{"\n", ""} {
+		dir := t.TempDir()
+		table := filepath.Join(dir, "frames.csv")
+		if err := os.WriteFile(table, []byte("file,serial\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		b := newWatchFixture(t, WatchConfig{Dir: dir, CSV: table, GiveUp: 3 * time.Second})
+		b.want()
+		b.write("frames.csv", []byte("file,serial\na.jpg,SN1,extra"+end), 0)
+		b.write("a.jpg", testJPEG(t, 1), 0)
+		b.want()
+		b.now = b.now.Add(3 * time.Second)
+		b.scan(b.now)
+		acq, _, err := b.acquire("a.jpg", b.now)
+		if !errors.Is(err, camera.ErrAcquisition) || acq.Frame.Serial != "SN1" {
+			t.Errorf("a row that ends in %q: got the serial %q and %v, want a lost SN1", end, acq.Frame.Serial, err)
+		}
+	}
+}
+
 func TestWatchWaitsForAWriter(t *testing.T) {
 	for name, data := range map[string][]byte{"a.jpg": testJPEG(t, 1), "a.png": testPNG(t, 1)} {
 		b := newWatchFixture(t, WatchConfig{GiveUp: time.Hour})

@@ -3,8 +3,15 @@ package formats
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"slices"
+
+	"github.com/assay-vision/assay/inspection"
 )
+
+// ErrSecondImage is the error for a file for which HasSecondImage is true. It wraps inspection.ErrImage.
+var ErrSecondImage = fmt.Errorf("%w: the file contains a second image, which would not be inspected: "+
+	"put each image into a file of its own", inspection.ErrImage)
 
 // maxFalseStarts limits how often the bytes behind an image may look like the start of a JPEG or TIFF file without
 // being one. Random bytes do so less than once in 10 MB. The limit keeps a crafted file from taking quadratic time.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"image"
 	"image/jpeg"
 	"image/png"
@@ -73,8 +74,9 @@ func TestEveryAppendedImageIsNoticed(t *testing.T) {
 				if secondKind == PNM && len(between) > 4 {
 					continue // The signature of PGM is too short to be searched for.
 				}
-				if !HasSecondImage(slices.Concat(first, []byte(between), second)) {
-					t.Errorf("%s behind %s and %q was not noticed", secondKind, firstKind, between)
+				_, err := Read(slices.Concat(first, []byte(between), second), Options{})
+				if !errors.Is(err, ErrSecondImage) {
+					t.Errorf("%s behind %s and %q was not noticed: %v", secondKind, firstKind, between, err)
 				}
 			}
 		}

@@ -90,8 +90,7 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 		return inspection.Image{}, err
 	}
 	if r.skipBlanks(); KindOf(r.rest) == PNM {
-		return inspection.Image{}, fmt.Errorf("%w: the file contains several images: write one per file",
-			inspection.ErrImage)
+		return inspection.Image{}, ErrSecondImage // HasSecondImage cannot know where a file of text ends.
 	}
 	return p.image(), nil
 }

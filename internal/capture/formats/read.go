@@ -40,6 +40,9 @@ type Options struct {
 // those of Options.Admit wrap inspection.ErrImage. After ErrDamaged, a retry may succeed once the file is fully written. Other errors say what is
 // wrong and how to fix it.
 func Read(data []byte, o Options) (inspection.Image, error) {
+	if HasSecondImage(data) {
+		return inspection.Image{}, ErrSecondImage
+	}
 	switch kind := KindOf(data); kind {
 	case JPEG:
 		return passThrough(inspection.FormatJPEG, data), checkJPEG(data)

@@ -98,6 +98,25 @@ func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Dur
 	return clampAge(late)
 }
 
+// withoutSummerTime takes the hour by which a clock goes back in autumn off a delay from estimateDelay, if the delay is
+// just that hour and the usual wait for a file. `previous` is the delay of the image before. If that image was old, this
+// one is part of a backlog, and may really be an hour old.
+//
+// Each image must show the hour by itself until detectStep confirms the step, because a copy of the last hour's files
+// also begins with such a delay.
+func (c *clockEstimator) withoutSummerTime(delay, previous time.Duration, r clockSample) time.Duration {
+	tolerance := 2 * maxJitter // FAT dates files to two seconds.
+	if !c.baseline.node.IsZero() {
+		// The clock may have drifted forwards, and estimateDelay has subtracted the same drift backwards.
+		tolerance += 2 * r.node.Sub(c.baseline.node).Abs() / driftDivisor
+	}
+	rest := delay - time.Hour
+	if !c.known || previous > oldFileAge || rest < -tolerance || rest > inspection.MaxArrivalGap {
+		return delay
+	}
+	return max(rest, 0)
+}
+
 // isOld reports whether a delay from estimateDelay is too long for a file that has only just been written.
 func (c *clockEstimator) isOld(delay time.Duration) bool {
 	return delay > oldFileAge && (c.known || delay > timeZoneSpan)

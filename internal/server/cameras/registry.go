@@ -212,10 +212,12 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.lastDelay = c.camera.clock.estimateDelay(
-			clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt},
-			senderNow.Add(-at.Age),
-		)
+		sample := clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt}
+		delay := c.camera.clock.estimateDelay(sample, senderNow.Add(-at.Age))
+		if f.SeenArriving {
+			delay = c.camera.clock.withoutSummerTime(delay, c.camera.lastDelay, sample)
+		}
+		c.camera.lastDelay = delay
 		at.Uncertainty = min(at.Uncertainty+c.camera.lastDelay, inspection.MaxAge)
 		at.OldFile = f.Backdated && !f.Sample && c.camera.clock.isOld(c.camera.lastDelay)
 	// The frame is a retry and states neither its capture time nor its age, so it could be arbitrarily old.

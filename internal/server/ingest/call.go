@@ -34,6 +34,8 @@ type call struct {
 	request *assayv1.InspectImageRequest // The request's own field Image is not used.
 	file    *inspection.Buffer           // file is the image file as it was sent, which may be compressed.
 	began   time.Time                    // began is when the node started to receive the request.
+	warning string                       // warning names the fields of a form that may be misspelt.
+	invalid error                        // invalid becomes Job.Invalid.
 }
 
 // inspectCall judges and records a call's image. It returns a response only if the result is recorded. If ctx ends, the
@@ -79,6 +81,7 @@ func (s *InspectionService) inspectCall(ctx context.Context, c call) (*assayv1.I
 			inspection.ErrNotReady, cmp.Or(answer.Judgement.Detail, string(answer.Effective.Reason)), idempotencyKey)
 	}
 	response := newCallResponse(answer)
+	response.Warning = c.warning
 	if image.damage != nil && answer.Judgement.Reason == inspection.ReasonImage {
 		response.Detail = image.damage.Error() // The pipeline only knows that the file is neither JPEG nor PNG.
 	}
@@ -157,6 +160,7 @@ func (s *InspectionService) buildCallJob(
 	job := inspection.Job{
 		Frame:             c.frame(key, image),
 		Received:          time.Now(),
+		Invalid:           c.invalid,
 		HasIdempotencyKey: c.request.GetIdempotencyKey() != "",
 	}
 	if err := cmp.Or(key.Validate(), access.Caller(ctx).CheckCamera(key), s.checkNotArmed(key)); err != nil {

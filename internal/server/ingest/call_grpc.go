@@ -78,7 +78,7 @@ func (s *InspectionService) InspectImage(
 	if err := adoptIdempotencyKeys(request, metadata.ValueFromIncomingContext(ctx, "idempotency-key")); err != nil {
 		return nil, err
 	}
-	return s.inspectCall(ctx, call{request, file, began})
+	return s.inspectCall(ctx, call{request: request, file: file, began: began})
 }
 
 // uploadTimeout limits how long a request may take to arrive, because its bytes count against the Budget meanwhile.

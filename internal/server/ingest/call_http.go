@@ -8,7 +8,6 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,32 +23,31 @@ const firstChunkedSize = 64 << 10
 // serveInspect serves POST /v1/inspect. The body is the image, or a form with the image as its only file. The query and
 // the form's text fields have the other fields of the request.
 func (s *InspectionService) serveInspect(w http.ResponseWriter, r *http.Request) {
-	began := time.Now()
+	c := call{request: &assayv1.InspectImageRequest{}, began: time.Now()}
 	body := s.newCallBody(r.Context())
-	request, size, err := body.readRequest(r)
+	size, err := body.readRequest(r, &c)
 	if err != nil {
 		body.free()
 		s.deps.Errors.RejectUnread(w, r, err)
 		return
 	}
-	file := inspection.NewBuffer(body.free, body.bytes()[:size])
-	defer file.Release()
+	c.file = inspection.NewBuffer(body.free, body.bytes()[:size])
+	defer c.file.Release()
 	inspect := func(_ http.ResponseWriter, r *http.Request) (*assayv1.InspectImageResponse, error) {
-		return s.inspectCall(r.Context(), call{request, file, began})
+		return s.inspectCall(r.Context(), c)
 	}
 	// A frame's budget may exceed the server's timeouts. Extend them only now, so that they still end a stalled upload.
 	httpjson.LongRunning(s.deps.Errors, httpjson.Answer(s.deps.Errors, inspect)).ServeHTTP(w, r)
 }
 
-// readRequest fills the body with the file that an HTTP request sends. It returns the request's other fields, and the
-// file's size in bytes.
-func (b *callBody) readRequest(r *http.Request) (_ *assayv1.InspectImageRequest, size int, err error) {
-	request := &assayv1.InspectImageRequest{}
-	if err := httpjson.ParametersOf(request).Read(r.URL.RawQuery); err != nil {
-		return nil, 0, err
+// readRequest fills the body with the file that an HTTP request sends. It copies the request's other fields into c,
+// and returns the file's size in bytes.
+func (b *callBody) readRequest(r *http.Request, c *call) (size int, err error) {
+	if err := httpjson.ParametersOf(c.request).Read(r.URL.RawQuery); err != nil {
+		return 0, err
 	}
 	if encoding := contentEncoding(r); encoding != "" && encoding != "identity" && !isGzipEncoded(r) {
-		return nil, 0, fmt.Errorf("%w: it has the Content-Encoding %.40q: use gzip, or no compression",
+		return 0, fmt.Errorf("%w: it has the Content-Encoding %.40q: use gzip, or no compression",
 			apierror.ErrUnsupportedMedia, encoding)
 	}
 	// Only a form is recognised by its type. Other types prove nothing. For example, curl calls every body
@@ -58,12 +56,12 @@ func (b *callBody) readRequest(r *http.Request) (_ *assayv1.InspectImageRequest,
 	if strings.HasPrefix(kind, "multipart/") && options["boundary"] != "" {
 		var fields url.Values
 		if size, fields, err = b.readForm(r, options["boundary"]); err == nil {
-			err = adoptFields(request, r.URL.Query(), fields)
+			err = c.adoptFields(r.URL.Query(), fields)
 		}
 	} else {
 		size, err = b.readHTTP(r)
 	}
-	return request, size, cmp.Or(err, adoptIdempotencyKeys(request, r.Header.Values("Idempotency-Key")))
+	return size, cmp.Or(err, adoptIdempotencyKeys(c.request, r.Header.Values("Idempotency-Key")))
 }
 
 func contentEncoding(r *http.Request) string {
@@ -72,21 +70,6 @@ func contentEncoding(r *http.Request) string {
 
 func isGzipEncoded(r *http.Request) bool {
 	return strings.TrimPrefix(contentEncoding(r), "x-") == "gzip"
-}
-
-// adoptFields copies the text fields of a form into the request, which already has the parameters of the query. It
-// ignores empty fields, and fields with other names than the request's, because many senders cannot leave those out. The
-// error wraps ErrInvalid.
-func adoptFields(request *assayv1.InspectImageRequest, query, fields url.Values) error {
-	parameters := httpjson.ParametersOf(request)
-	known := url.Values{}
-	for name, values := range fields {
-		values = slices.DeleteFunc(slices.Concat(query[name], values), func(v string) bool { return v == "" })
-		if _, ok := parameters[name]; ok && len(values) > 0 {
-			known[name] = slices.Compact(values)
-		}
-	}
-	return parameters.Read(known.Encode())
 }
 
 // readHTTP fills the body from an HTTP request, and returns how many bytes it has read.

@@ -71,8 +71,7 @@ func checkIsOneImage(data []byte) error {
 	case len(data) == 0:
 		return fmt.Errorf("%w: the request has no image: %s", inspection.ErrInvalid, sendAnImage)
 	case formats.HasSecondImage(data):
-		return fmt.Errorf("%w: the file contains a second image, which would not be inspected: "+
-			"make one call for each image", apierror.ErrUnsupportedMedia)
+		return unsupportedError{formats.ErrSecondImage}
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -323,6 +324,9 @@ func (st *stream) inspect(job inspection.Job, rejection error) (inspection.Answe
 	f, recipe := &job.Frame, job.Recipe
 	if rejection != nil {
 		return st.svc.newRejection(f.Key, nil, rejection), true
+	}
+	if f.Image.Format != inspection.FormatRaw && formats.HasSecondImage(f.Image.Data.Bytes()) {
+		job.Invalid = formats.ErrSecondImage
 	}
 	answer, err := st.svc.runPipeline(st.ctx, job)
 	switch {
