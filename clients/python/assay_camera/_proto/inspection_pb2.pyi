@@ -68,7 +68,7 @@ class InspectImageRequest(_message.Message):
     def __init__(self, recipe: _Optional[str] = ..., image: _Optional[bytes] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., run_id: _Optional[str] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., camera_settings: _Optional[str] = ..., sensor: _Optional[str] = ..., camera_serial: _Optional[str] = ..., simulated: bool = ..., interlock: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class InspectImageResponse(_message.Message):
-    __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe", "objects", "interlock")
+    __slots__ = ("verdict", "reason", "detail", "result_id", "defects", "values", "codes", "line", "station", "repeated", "recipe", "objects", "interlock", "warning")
     class ValuesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -89,6 +89,7 @@ class InspectImageResponse(_message.Message):
     RECIPE_FIELD_NUMBER: _ClassVar[int]
     OBJECTS_FIELD_NUMBER: _ClassVar[int]
     INTERLOCK_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     verdict: _types_pb2.Verdict
     reason: str
     detail: str
@@ -102,7 +103,8 @@ class InspectImageResponse(_message.Message):
     recipe: _types_pb2.RecipeRef
     objects: _containers.RepeatedCompositeFieldContainer[_types_pb2.ObjectResult]
     interlock: InterlockAnswer
-    def __init__(self, verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., result_id: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[_types_pb2.Defect, _Mapping]]] = ..., values: _Optional[_Mapping[str, _types_pb2.ToolValue]] = ..., codes: _Optional[_Iterable[_Union[_types_pb2.CodeReading, _Mapping]]] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., repeated: bool = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., objects: _Optional[_Iterable[_Union[_types_pb2.ObjectResult, _Mapping]]] = ..., interlock: _Optional[_Union[InterlockAnswer, _Mapping]] = ...) -> None: ...
+    warning: str
+    def __init__(self, verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., result_id: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[_types_pb2.Defect, _Mapping]]] = ..., values: _Optional[_Mapping[str, _types_pb2.ToolValue]] = ..., codes: _Optional[_Iterable[_Union[_types_pb2.CodeReading, _Mapping]]] = ..., line: _Optional[str] = ..., station: _Optional[str] = ..., repeated: bool = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., objects: _Optional[_Iterable[_Union[_types_pb2.ObjectResult, _Mapping]]] = ..., interlock: _Optional[_Union[InterlockAnswer, _Mapping]] = ..., warning: _Optional[str] = ...) -> None: ...
 
 class InterlockAnswer(_message.Message):
     __slots__ = ("allowed", "refusal", "detail", "problem")
@@ -292,7 +294,7 @@ class Job(_message.Message):
     def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., guest: bool = ..., link_test: bool = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
-    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat", "sample", "backdated", "fields")
+    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat", "sample", "backdated", "seen_arriving", "fields")
     class FieldsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -329,6 +331,7 @@ class FrameHeader(_message.Message):
     DELIBERATE_REPEAT_FIELD_NUMBER: _ClassVar[int]
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
     BACKDATED_FIELD_NUMBER: _ClassVar[int]
+    SEEN_ARRIVING_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
     seq: int
     attempt: int
@@ -359,8 +362,9 @@ class FrameHeader(_message.Message):
     deliberate_repeat: bool
     sample: bool
     backdated: bool
+    seen_arriving: bool
     fields: _containers.ScalarMap[str, str]
-    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ..., sample: bool = ..., backdated: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ..., sample: bool = ..., backdated: bool = ..., seen_arriving: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Announced(_message.Message):
     __slots__ = ("seq", "verdict", "reason", "at", "simulated", "age", "sent")

@@ -501,6 +501,16 @@ class Problem(_message.Message):
     text: str
     def __init__(self, code: _Optional[str] = ..., subject: _Optional[str] = ..., params: _Optional[_Mapping[str, str]] = ..., text: _Optional[str] = ...) -> None: ...
 
+class PartRefusal(_message.Message):
+    __slots__ = ("code", "problem", "detail")
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    code: str
+    problem: Problem
+    detail: str
+    def __init__(self, code: _Optional[str] = ..., problem: _Optional[_Union[Problem, _Mapping]] = ..., detail: _Optional[str] = ...) -> None: ...
+
 class PixelSize(_message.Message):
     __slots__ = ("width", "height")
     WIDTH_FIELD_NUMBER: _ClassVar[int]
