@@ -137,7 +137,14 @@ func TestCallUnderstandsAFormFieldHoweverItIsSpelt(t *testing.T) {
 		f.Fields != `{"Mould no":"M7","cavity":"3","shift":"B"}` {
 		t.Errorf("got %+v and the fault %v, want all fields of the form", f, job.Invalid)
 	}
-	if code, body := ts.do(t, "POST", "/v1/inspect?recipe=pcb&serial=SN2", form, "Content-Type", formType); code != 400 {
+	if code, body := ts.do(
+		t,
+		"POST",
+		"/v1/inspect?recipe=pcb&serial=SN2",
+		form,
+		"Content-Type",
+		formType,
+	); code != 400 {
 		t.Errorf("two serials: got %d %s, want 400", code, body)
 	}
 }

@@ -64,7 +64,8 @@ func TestFaultyRowKeepsItsSerial(t *testing.T) {
 		"file,lot,serial,view\na.jpg,3/4\" BSP,SN1,top",
 	} {
 		rows, _, err := ReadFramesCSV([]byte(table))
-		if err != nil || len(rows) != 1 || rows[0].Err == nil || rows[0].File != "a.jpg" || rows[0].Frame.Serial != "SN1" {
+		if err != nil || len(rows) != 1 || rows[0].Err == nil || rows[0].File != "a.jpg" ||
+			rows[0].Frame.Serial != "SN1" {
 			t.Errorf("%q: got %+v, %v; want a faulty row for a.jpg and SN1", table, rows, err)
 		}
 	}

@@ -60,7 +60,11 @@ func TestEndOfSummerTimeIsAcceptedOnlyForFilesThatWereSeenArriving(t *testing.T)
 			c := connect(NewRegistry(nil, time.Now), "c", "", "1")
 			for i, it := range slices.Insert(files, 0, file{}) {
 				<-time.After(it.pause)
-				f := inspection.Frame{CapturedAt: time.Now().Add(-it.age), Backdated: true, SeenArriving: !it.mayHaveWaited}
+				f := inspection.Frame{
+					CapturedAt:   time.Now().Add(-it.age),
+					Backdated:    true,
+					SeenArriving: !it.mayHaveWaited,
+				}
 				got := c.EstimateCapture(&f, nil, time.Now())
 				if got.OldFile != it.wantOld || (got.Uncertainty > 5*s) != it.wantOld {
 					t.Errorf("%s, file %d: got %+v, want old %t", name, i, got, it.wantOld)

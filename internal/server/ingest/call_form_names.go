@@ -45,7 +45,10 @@ func (c *call) adoptFields(query, fields url.Values) error {
 		case isExact:
 			known[name] = slices.Compact(slices.Concat(known[name], withoutEmpty(query[name]), values))
 		case name != "":
-			warnings = append(warnings, fmt.Sprintf("the form field %.40q is unknown: if you mean %s, rename it", given, name))
+			warnings = append(
+				warnings,
+				fmt.Sprintf("the form field %.40q is unknown: if you mean %s, rename it", given, name),
+			)
 			if name == "serial" {
 				serialName = given
 			}
