@@ -66,7 +66,9 @@ test('a range and a shift export the parts that the line view counts', async ({
 
   await inspected.click()
   await review.button('Grid').click()
-  await expect(review.queueItems).toHaveCount(8)
+  // The list renders only the rows in view, so read its count.
+  const list = page.getByRole('navigation', { name: 'found, newest first' })
+  await expect(list.getByRole('strong')).toHaveText('8')
 })
 
 test('a reason for lost parts exports those parts', async ({ node, page, review }) => {
