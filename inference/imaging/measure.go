@@ -3,6 +3,7 @@
 package imaging
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 
@@ -121,6 +122,12 @@ func (w *Worker) MeanColour(p *Image) (rgb [3]float64) {
 }
 
 func sumBytes(values []byte) (sum int) {
+	const evenBytes, eachQuarter = 0x00FF00FF00FF00FF, 0x0001000100010001
+	for ; len(values) >= 8; values = values[8:] {
+		word := binary.LittleEndian.Uint64(values)
+		// The product's highest 16 bits are the sum of the four pairs of bytes.
+		sum += int((word&evenBytes + word>>8&evenBytes) * eachQuarter >> 48)
+	}
 	for _, v := range values {
 		sum += int(v)
 	}

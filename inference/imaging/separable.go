@@ -111,6 +111,20 @@ static void separable_u8(uint8_t *dst, const uint8_t *src, int c, struct axis x,
 		for (int j = 0; j < c; j++) sum_columns(dst + j, c, planes + j * plane, x_first, x_w, x.k, x.to, x.bits + 7);
 	}
 }
+
+// quarter_grey writes the rounded mean of each block of 4 x 4 grey values. The sizes are those of dst.
+WIDE static void quarter_grey(uint8_t *restrict dst, const uint8_t *restrict src, size_t width, size_t height) {
+	for (size_t y = 0; y < height; y++, dst += width, src += 16 * width)
+		for (size_t x = 0; x < width; x++) {
+			uint32_t sum = 0; // Each half adds up every second value, so that the loop reads whole words.
+			for (size_t row = 0; row < 4; row++) {
+				uint32_t word;
+				__builtin_memcpy(&word, src + 4 * (row * width + x), 4);
+				sum += (word & 0xFF00FF) + (word >> 8 & 0xFF00FF);
+			}
+			dst[x] = (uint8_t)(((sum & 0xFFFF) + (sum >> 16) + 8) >> 4);
+		}
+}
 */
 import "C"
 
@@ -243,6 +257,11 @@ func (t *separableFilter) resize(dst, src *Image, width, height int, f Filter) e
 		return err
 	}
 	dst.rgb = src.rgb
+	// The sharpness of every large grey frame is measured at this size. The weights would give the same bytes.
+	if f == Area && src.c == 1 && src.w == 4*width && src.h == 4*height {
+		C.quarter_grey(cBytes(dst.buf), cBytes(src.buf), C.size_t(width), C.size_t(height))
+		return nil
+	}
 	x := t.weights(filterAxis{f, src.w, width})
 	y := t.weights(filterAxis{f, src.h, height})
 	if n := src.w * src.c; len(t.row) < n {
