@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -373,19 +374,22 @@ func (s *filterSQL) runChangesQuery(column string, after uint64, limit int) Quer
 	if len(s.scans) > 0 {
 		terms = append(terms, "("+strings.Join(s.scans, " OR ")+")")
 	}
-	scan := func(by, table, which string) string {
-		columns := selectListWith(new(storedRun).columns(), "p."+column, by+" AS "+column)
-		return "SELECT " + columns + " FROM " + table +
-			" WHERE " + which + " AND " + by + " > " + since + " AND " + rowByRow(terms...)
+	from := func(by, table, which string) string {
+		return " FROM " + table + " WHERE " + which + " AND " + by + " > " + since + " AND " + rowByRow(terms...)
 	}
-	unchanged := scan("p.n", s.dialect.Unindexed("parts p"), "p."+column+" = p.n")
-	var changed string
+	columns := func(by string) string {
+		return "SELECT " + selectListWith(new(storedRun).columns(), "p."+column, by+" AS "+column)
+	}
+	changed := from("p.revision", s.dialect.Indexed("parts p", "parts_changed"), "p.revision <> p.n")
 	if column == "event" {
-		changed = scan("p.event", s.dialect.Indexed("parts p", "parts_event"), "p.event > p.n")
-	} else {
-		changed = scan("p.revision", s.dialect.Indexed("parts p", "parts_changed"), "p.revision <> p.n")
+		changed = from("p.event", s.dialect.Indexed("parts p", "parts_event"), "p.event > p.n")
 	}
+	// If every part has several frames, no part is unchanged. Without a bound, each page would search all of them for one.
+	pageEnd := fmt.Sprintf("coalesce((SELECT p.%[1]s%[2]s ORDER BY p.%[1]s LIMIT 1 OFFSET %[3]s), %[4]d)",
+		column, changed, s.addArg(limit-1), int64(math.MaxInt64))
+	unchanged := from("p.n", s.dialect.Unindexed("parts p"), "p."+column+" = p.n AND p.n <= "+pageEnd)
 
-	text := s.dialect.MergeScans([]string{unchanged, changed}, column, s.addArg(limit))
+	scans := []string{columns("p.n") + unchanged, columns("p."+column) + changed}
+	text := s.dialect.MergeScans(scans, column, s.addArg(limit))
 	return NewQuery(scanRun, text, s.args...)
 }

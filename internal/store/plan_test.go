@@ -118,7 +118,8 @@ func TestListsScanAnIndex(t *testing.T) {
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
 			st := sel.runChangesQuery(column, 5, 100).Statement
 			plan := explain(t, s, st)
-			if !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
+			if !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)") ||
+				!strings.Contains(plan, index) ||
 				strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN p") {
 				t.Errorf("changes of parts, %s: got plan\n%swant the table and %s walked and merged", name, plan, index)
 			}
