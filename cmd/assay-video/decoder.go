@@ -193,7 +193,11 @@ func (d *decoder) emit() {
 	d.recovered = true
 	m := d.converter.convert(d.frame)
 	m.ID = current.id
-	m.VideoTime = d.clock.next(current.pts)
+	reorder := 0
+	if d.codec.has_b_frames != 0 {
+		reorder = maxReorderFrames // Some containers have only the times of decoding.
+	}
+	m.VideoTime = d.clock.nextImage(current.pts, reorder)
 	send(m)
 }
 

@@ -56,7 +56,9 @@ const defaultRate = 25
 type fileClock struct {
 	tick, period float64 // These are the seconds of one unit of a time stamp, and of one frame at the nominal rate.
 	origin, last float64 // seconds
+	lastImage    float64 // lastImage is like `last`, but leaves out lost frames, which can be reported out of order.
 	hasStarted   bool
+	hasImage     bool
 }
 
 // next returns the time of the next frame. A frame without a time stamp, as in a raw H.264 stream, follows the one before
@@ -72,6 +74,19 @@ func (c *fileClock) next(pts int64) time.Duration {
 	}
 	c.last = at
 	return time.Duration(math.Round((at - c.origin) * float64(time.Second)))
+}
+
+// nextImage is like next, but goes on at the nominal rate if the time jumps back by more than `reorder` frames, as it
+// does where two recordings were joined.
+func (c *fileClock) nextImage(pts int64, reorder int) time.Duration {
+	at := float64(pts) * c.tick
+	if c.hasImage && pts != noPTS && at < c.lastImage-float64(reorder)*c.period {
+		c.origin -= c.lastImage + c.period - at
+	}
+	since := c.next(pts)
+	c.lastImage = c.last
+	c.hasImage = true
+	return since
 }
 
 func readFile(r child.Request) error {

@@ -11,8 +11,10 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
@@ -192,6 +194,27 @@ func TestIntegrationVideoRotationIsApplied(t *testing.T) {
 	acq, err := open(t, Config{Path: path}).Next(t.Context())
 	if im := acq.Frame.Image; err != nil || im.Width != videotest.Height || !bytes.Equal(im.Data.Bytes(), want) {
 		t.Errorf("%d x %d pixels, %v; want those of ffmpeg", im.Width, im.Height, err)
+	}
+}
+
+func TestIntegrationTimeGoesOnWhereTwoRecordingsAreJoined(t *testing.T) {
+	videotest.UseDecoder(t)
+	for _, options := range []string{x264, x264 + " -bf 0"} {
+		piece, err := os.ReadFile(videotest.Encode(t, "piece.ts", 2*frames, options))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := open(t, Config{Path: write(t, "joined.ts", slices.Concat(piece, piece))})
+		var last time.Duration
+		for acq, err := s.Next(t.Context()); !errors.Is(err, io.EOF); acq, err = s.Next(t.Context()) {
+			if err == nil {
+				last = *acq.VideoTime
+			}
+		}
+		// The decoder may lose a few frames at the joint.
+		if want := (4*frames - 1) * time.Second / 25; last > want || last < want-4*time.Second/25 {
+			t.Errorf("%s: the last frame has the time %v, want %v", options, last, want)
+		}
 	}
 }
 
