@@ -22,6 +22,9 @@ const MaxAge = 60 * 365 * 24 * time.Hour
 // MaxArrivalGap is the longest time between two looks into a folder for which a new file has Frame.SeenArriving.
 const MaxArrivalGap = time.Minute
 
+// FileDateTick is the resolution of dates in the coarsest file system, FAT.
+const FileDateTick = 2 * time.Second
+
 // Capture records what the node knows about when an image was taken and who sent it.
 type Capture struct {
 	// Received is when the image arrived, by the node's monotonic clock.
@@ -31,13 +34,17 @@ type Capture struct {
 	Uncertainty time.Duration `json:"Doubt"`
 	Host        string        `json:"Host"` // the sender's network address, without port
 	Conflict    Conflict      `json:"Conflict"`
-	// Order is the start time of the job order that applied to the frame. It is BeforeOrders if the node knew of no job
-	// order, and 0 if the frame is exempt from job orders.
+	// Order is the start time of the latest job order that the node knew to precede the frame. It is BeforeOrders if the
+	// node knew of no job order, and 0 if the frame is exempt from job orders.
 	Order Instant `json:"Order"`
 	// Sample is true for a file from a folder of samples. See AtStation.
 	Sample bool `json:"Sample,omitzero"`
 	// OldFile is true if the date of the frame's file keeps the frame from passing.
 	OldFile bool `json:"-"`
+	// Waited is the part of Uncertainty for which a watched file has waited, according to its date. WaitConfirmed is true
+	// if that date can be trusted.
+	Waited        time.Duration `json:"-"`
+	WaitConfirmed bool          `json:"-"`
 
 	// The following fields are set by Frame.SetModeAtCapture.
 	ModeAtCapture ModeAtCapture `json:"Taken,omitzero"`

@@ -225,6 +225,12 @@ type Frame struct {
 	// SeenArriving is true for a file that appeared between two close looks of its sender into the folder, so it cannot
 	// have waited there.
 	SeenArriving bool `json:"-"`
+	// Watched is true for a file from a watched folder, and DateConfirmed is true if the file system shows that the file
+	// came into that folder at CapturedAt.
+	Watched       bool `json:"-"`
+	DateConfirmed bool `json:"-"`
+	// InView is how long the part had been in view when the image was taken. It keeps the job order of that moment.
+	InView time.Duration `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

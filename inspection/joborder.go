@@ -124,33 +124,42 @@ func (o JobOrder) Corrects(orders []JobOrder) (corrected []EarlierExpiry) {
 // If it is unclear which recipe applies, `doubt` explains why to the operator. For example, the image may have been
 // taken so close to a changeover that it could belong to either order.
 func OrderAt(orders []JobOrder, at CaptureTime, stated string) (order JobOrder, doubt string) {
-	next, found := "", false
-	for _, o := range orders {
-		if o.Since > at.Latest {
-			next = cmp.Or(o.Recipe, next)
-			continue
-		}
-		if !found {
-			order, found = o, true
-			order.Recipe = cmp.Or(o.Recipe, next)
-			if o.Contradicts(stated) {
-				return order, fmt.Sprintf("the frame names recipe %q, and the job order %q: "+
-					"let the camera name no recipe, or correct the order; then measure the part again", stated, o.Recipe)
-			}
-		}
-		if o.Contradicts(stated) || stated == "" && o.Recipe != "" && o.Recipe != order.Recipe {
-			return order, fmt.Sprintf("the image may have been taken before the changeover from recipe %q to %q: "+
-				"measure the part again", o.Recipe, cmp.Or(stated, order.Recipe))
-		}
-		if o.Since <= at.Earliest {
-			return order, ""
-		}
+	i, next := 0, ""
+	for ; i < len(orders) && orders[i].Since > at.Taken; i++ {
+		next = cmp.Or(orders[i].Recipe, next)
 	}
-	order.Recipe = cmp.Or(order.Recipe, next) // an image from before the first order takes that order's recipe
-	if !found && len(orders) > 0 && orders[len(orders)-1].Count > 1 {
+	if i < len(orders) {
+		order = orders[i]
+	} else if i > 0 && orders[i-1].Count > 1 {
 		doubt = "the image is older than the job orders that the node remembers: measure the part again"
 	}
+	if order.Contradicts(stated) {
+		return order, fmt.Sprintf("the frame names recipe %q, and the job order %q: "+
+			"let the camera name no recipe, or correct the order; then measure the part again", stated, order.Recipe)
+	}
+	order.Recipe = cmp.Or(order.Recipe, next) // An image from before the first order takes that order's recipe.
+	for _, o := range orders {
+		if o.Since > at.Latest {
+			continue
+		}
+		if o.Contradicts(stated) || stated == "" && o.Recipe != "" && o.Recipe != order.Recipe {
+			when := "before the changeover from recipe %q to %q"
+			if o.Since > at.Taken {
+				when = "after the changeover from recipe %[2]q to %[1]q"
+			}
+			when = fmt.Sprintf(when, o.Recipe, cmp.Or(stated, order.Recipe))
+			return order, "the image may have been taken " + when + ": measure the part again"
+		}
+		if o.Since <= at.Earliest {
+			break
+		}
+	}
 	return order, doubt
+}
+
+// BooksLike reports whether two orders give a frame the same lot, work order and product.
+func (o JobOrder) BooksLike(other JobOrder) bool {
+	return o.Lot == other.Lot && o.WorkOrder == other.WorkOrder && o.Product == other.Product
 }
 
 // Fill sets the frame's empty fields from the order. A frame that states another lot does not get the order's expiry.

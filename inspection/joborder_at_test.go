@@ -12,23 +12,26 @@ func TestOrderAtUsesCaptureTime(t *testing.T) {
 		{Count: 1, Since: 100, Lot: "1", Recipe: "a"},
 	}
 	for _, c := range []struct {
-		earliest, latest Instant
-		lot, recipe      string
-		doubt            bool
+		earliest, taken, latest Instant
+		lot, recipe             string
+		doubt                   bool
 	}{
-		{300, 301, "3", "b", false},
-		{250, 299, "2", "a", false},
-		{299, 301, "3", "b", true},
-		{0, 250, "2", "a", false},
-		{10, 20, "", "a", false},
-		{0, 400, "3", "b", true},
+		{300, 301, 301, "3", "b", false},
+		{250, 299, 299, "2", "a", false},
+		{299, 301, 301, "3", "b", true},
+		{0, 250, 250, "2", "a", false},
+		{10, 20, 20, "", "a", false},
+		{0, 400, 400, "3", "b", true},
+		// After a restart of the node, the latest possible time of every earlier image is that of the restart.
+		{140, 150, 250, "1", "a", false},
+		{140, 150, 350, "1", "a", true},
 	} {
-		o, doubt := OrderAt(orders, CaptureTime{Earliest: c.earliest, Latest: c.latest}, "")
+		o, doubt := OrderAt(orders, CaptureTime{Earliest: c.earliest, Taken: c.taken, Latest: c.latest}, "")
 		if o.Lot != c.lot || o.Recipe != c.recipe || (doubt != "") != c.doubt {
 			t.Errorf("got lot %q, recipe %q, doubt %q; want %+v", o.Lot, o.Recipe, doubt, c)
 		}
 	}
-	if _, doubt := OrderAt(orders[:1], CaptureTime{Earliest: 10, Latest: 20}, ""); doubt == "" {
+	if _, doubt := OrderAt(orders[:1], CaptureTime{Earliest: 10, Taken: 20, Latest: 20}, ""); doubt == "" {
 		t.Error("an image from before all orders that are remembered is not in doubt")
 	}
 }
@@ -57,7 +60,7 @@ func TestOrderAtChecksStatedRecipeAgainstAllOverlappingOrders(t *testing.T) {
 		{"perhaps before that order", 290, 320, "c", true},
 		{"an empty order", 410, 420, "c", false},
 	} {
-		_, doubt := OrderAt(orders, CaptureTime{Earliest: c.earliest, Latest: c.latest}, c.stated)
+		_, doubt := OrderAt(orders, CaptureTime{Earliest: c.earliest, Taken: c.latest, Latest: c.latest}, c.stated)
 		if (doubt != "") != c.doubt {
 			t.Errorf("%s: got the doubt %q, want one: %v", c.what, doubt, c.doubt)
 		}

@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -119,6 +120,28 @@ type Gap struct {
 	// Setup is when the station entered setup mode, if that mode is the only reason for Simulated being true. Otherwise
 	// it is 0.
 	Setup Instant `json:"Setup,omitzero"`
+	// IsPart is true if the one lost frame has certainly shown a part, which then counts even without a serial or RunID.
+	IsPart bool `json:"IsPart,omitzero"`
+	// The following fields are those of the last dropped frame, completed by the job order of its time.
+	Lot       string `json:"Lot,omitzero"`
+	WorkOrder string `json:"WorkOrder,omitzero"`
+	Product   string `json:"Product,omitzero"`
+	Fields    Fields `json:"Fields,omitzero"`
+}
+
+// Frame returns what is known about the lost frame with the given sequence number.
+func (g Gap) Frame(seq uint64) Frame {
+	return Frame{
+		Key:       g.KeyOf(seq),
+		Simulated: g.Simulated,
+		Serial:    g.Serial,
+		RunID:     g.RunID,
+		Recipe:    g.Recipe,
+		Lot:       g.Lot,
+		WorkOrder: g.WorkOrder,
+		Product:   g.Product,
+		Fields:    g.Fields,
+	}
 }
 
 // KeyOf returns g.Key with the given sequence number.
@@ -160,13 +183,14 @@ func (g Gap) Validate() error {
 	case len(g.Detail) > MaxDetail:
 		return fmt.Errorf("%w: detail has %d bytes: cut it to %d", ErrInvalid, len(g.Detail), MaxDetail)
 	}
-	if err := ValidName("serial", g.Serial); err != nil {
-		return err
-	}
-	if err := ValidName("run_id", g.RunID); err != nil {
-		return err
-	}
-	return ValidName("recipe", g.Recipe)
+	return cmp.Or(
+		ValidName("serial", g.Serial),
+		ValidName("run_id", g.RunID),
+		ValidName("recipe", g.Recipe),
+		ValidName("lot", g.Lot),
+		ValidName("work_order", g.WorkOrder),
+		ValidName("product", g.Product),
+	)
 }
 
 // Result is the stored record of one frame. It contains the frame's metadata, all judgements in the order of recording,

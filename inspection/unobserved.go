@@ -18,6 +18,10 @@ const (
 	UnobservedTooFast    UnobservedReason = "TOO_FAST"      // The parts moved too far between two frames.
 	UnobservedReversal   UnobservedReason = "REVERSAL"      // Counted parts ran backwards out of the image.
 	UnobservedFrozen     UnobservedReason = "FROZEN_CAMERA" // A live camera repeated one image.
+	// UnobservedRestart means that the camera's client did not run. A client reports such a period when it begins to
+	// watch a belt. The node moves its beginning back to the end of the camera's previous session, or drops the report
+	// if there was none.
+	UnobservedRestart UnobservedReason = "RESTART"
 )
 
 // UnobservedPeriod is a time in which a part could have crossed a belt's line unseen, or twice. It is no part, so it

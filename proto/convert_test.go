@@ -198,6 +198,7 @@ func TestRoundTrips(t *testing.T) {
 	})
 	t.Run("Drop", func(t *testing.T) {
 		roundTrip(t, func(g *inspection.Gap) {
+			g.Lot, g.WorkOrder, g.Product, g.Fields = "", "", "", "" // The node takes these from Dropped.header.
 			g.Key.Seq = 0
 			g.Part = nil
 			g.Setup = 0
@@ -216,6 +217,9 @@ func TestRoundTrips(t *testing.T) {
 			r.Frame.Sample = false
 			r.Frame.Backdated = false
 			r.Frame.SeenArriving = false
+			r.Frame.Watched = false
+			r.Frame.DateConfirmed = false
+			r.Frame.InView = 0
 			r.Frame.CameraSerial = "" // It is stored only so that a known part can confirm the camera.
 			i.Ref = ""
 			i.Node = ""

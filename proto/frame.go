@@ -73,6 +73,9 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Sample:           f.Sample,
 		Backdated:        f.Backdated,
 		SeenArriving:     f.SeenArriving,
+		Watched:          f.Watched,
+		DateConfirmed:    f.DateConfirmed,
+		InView:           FromDuration(f.InView),
 		Fields:           f.Fields.Map(),
 	}
 }
@@ -119,6 +122,9 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Sample:           h.GetSample(),
 		Backdated:        h.GetBackdated(),
 		SeenArriving:     h.GetSeenArriving(),
+		Watched:          h.GetWatched(),
+		DateConfirmed:    h.GetDateConfirmed(),
+		InView:           ToDuration(h.GetInView()),
 	}
 	f.Fields, _ = inspection.NewFields(h.GetFields())
 	if h.GetFormat() == assayv1.ImageFormat_IMAGE_FORMAT_UNSPECIFIED && h.GetPixelFormat() == 0 {
@@ -211,6 +217,7 @@ func FromGap(g inspection.Gap) *assayv1.Dropped {
 		RunId:     g.RunID,
 		Recipe:    g.Recipe,
 		Detail:    g.Detail,
+		IsPart:    g.IsPart,
 	}
 }
 
@@ -228,6 +235,7 @@ func ToGap(key inspection.FrameKey, d *assayv1.Dropped) inspection.Gap {
 		RunID:     d.GetRunId(),
 		Recipe:    d.GetRecipe(),
 		Detail:    d.GetDetail(),
+		IsPart:    d.GetIsPart(),
 	}
 }
 

@@ -23126,7 +23126,7 @@ components:
           nullable: true
         reason:
           type: string
-          description: LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others.
+          description: LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL, FROZEN_CAMERA or RESTART. Later versions may add others.
         detail:
           type: string
           description: Explains the reason to a person.

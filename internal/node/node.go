@@ -388,6 +388,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.runEverySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
 	})
 	work.Go(func() { n.syncClockOffsets(ctx) })
+	work.Go(func() { n.keepSavingSeen(ctx) })
 	if n.journal != nil {
 		work.Go(func() { n.jobs.poll(ctx) })
 		work.Go(func() { n.followRevisions(ctx) })

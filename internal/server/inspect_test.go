@@ -493,7 +493,9 @@ func TestInspectRecordsAnnouncedAndDropped(t *testing.T) {
 		t.Errorf("got reason %q (%v), want it cut and on one line", as[0].Reason, err)
 	}
 	key.Seq = 0
-	want := (inspection.Gap{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true})
+	want := inspection.Gap{Key: key, First: 8, Last: 9, Reason: "queue full", Simulated: true}
+	want.Recipe = "pcb" // the stream's
+	want.Part = &inspection.PartSpec{Views: []string{"top"}}
 	if len(ts.pipeline.gaps) != 1 || !reflect.DeepEqual(ts.pipeline.gaps[0], want) {
 		t.Errorf("got drops %+v, want %+v", ts.pipeline.gaps, want)
 	}

@@ -78,14 +78,8 @@ func (t *Tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resu
 // recordLostFrame records that a frame never arrived. The argument `gap` is the judgement that describes the loss. If
 // the frame has no result yet, a placeholder result is created for that judgement.
 func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, g *inspection.Gap, now time.Time) error {
-	lost := &inspection.Frame{
-		Key:       it.Key,
-		Simulated: g.Simulated,
-		Serial:    g.Serial,
-		RunID:     g.RunID,
-		Recipe:    g.Recipe,
-	}
-	f, err := t.withBoundSerial(t.describeFrame(it, lost, now))
+	it.isLostPart = g.IsPart
+	f, err := t.withBoundSerial(t.describeFrame(it, new(g.Frame(it.Key.Seq)), now))
 	if err != nil {
 		return err
 	}
@@ -102,9 +96,17 @@ func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, g *inspection
 		// If the existing row is not a stub, the frame arrived after all, so there is no loss to record.
 		return err
 	}
-	// A stub row already exists, because a fallback verdict was announced for this frame. Fill in its serial number,
-	// recipe and run ID.
-	known := []Column{{"serial", f.Serial}, {"recipe", g.Recipe}, {"run_id", g.RunID}}
+	// A stub row already exists, because a fallback verdict was announced for this frame. Fill in what the gap
+	// says about the frame.
+	known := []Column{
+		{"serial", f.Serial},
+		{"recipe", g.Recipe},
+		{"run_id", g.RunID},
+		{"lot", g.Lot},
+		{"work_order", g.WorkOrder},
+		{"product", g.Product},
+		{"fields", string(g.Fields)},
+	}
 	if err := t.Update("results", known, Column{"n", r.n}, Column{"serial", ""}, Column{"recipe", ""}); err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}

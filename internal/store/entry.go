@@ -13,6 +13,8 @@ type preparedEntry struct {
 	id inspection.ResultID
 	// inferred is true if the frame arrived without a serial number, and one was looked up from its RunID.
 	inferred bool
+	// isLostPart is true for the frame of a gap that has Gap.IsPart.
+	isLostPart bool
 	// idUse says how reliably the frame's run ID identifies a single part. It is set by bindReadSerial.
 	idUse     trace.RunIDUse
 	judgement *judgementRow // the encoded Entry.Judgement, if any

@@ -224,14 +224,8 @@ func lostFrame(ctx context.Context, q Querier, id inspection.ResultID) (*resultR
 	return &resultRow{
 		stub: true,
 		Result: inspection.Result{
-			ID: id,
-			Frame: inspection.Frame{
-				Key:       g.KeyOf(seq),
-				Simulated: g.Simulated,
-				Serial:    g.Serial,
-				RunID:     g.RunID,
-				Recipe:    g.Recipe,
-			},
+			ID:         id,
+			Frame:      g.Frame(seq),
 			Image:      inspection.ImageInfo{State: inspection.ImageEvicted},
 			Judgements: judgements,
 			Effective:  inspection.Effective(judgements, nil, nil),

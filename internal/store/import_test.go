@@ -108,6 +108,7 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, err)
 	noError(t, consumers.AddDeadLetter(ctx, delivery.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
 	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))
+	noError(t, s.SaveSeen(ctx, map[inspection.FrameKey]time.Time{fail.Key: time.Now()}))
 	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
 	observeLight(s, 11, darkerLight)
 	noError(t, s.FlushAnswerTimes(ctx))

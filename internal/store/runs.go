@@ -22,6 +22,8 @@ type frameInfo struct {
 	// inferred is true if the frame arrived without a serial number, and one was looked up from its RunID.
 	inferred bool
 	idUse    trace.RunIDUse
+	// isLostPart is true if the frame was lost, but has certainly shown a part.
+	isLostPart bool
 }
 
 // describeFrame builds the frameInfo for an entry's frame.
@@ -35,6 +37,8 @@ func (t *Tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time
 		at:       t.w.monotonic.Load().entryCaptureTime(it.Entry),
 		inferred: it.inferred,
 		idUse:    it.idUse,
+
+		isLostPart: it.isLostPart,
 	}
 }
 
@@ -49,12 +53,17 @@ type placement struct {
 	replaces *resultRow
 }
 
-// runOf finds or creates the run that a frame belongs to. A simulated frame is not added to any run, so that it can
-// never make a part pass. A lost frame is added only if it has a serial number or a RunID.
+// belongsToRun reports whether a frame with the given serial is added to a run. A simulated frame is not, so that it can
+// never make a part pass. A lost frame is added only if it has a serial or a RunID, or has certainly shown a part.
+func (m frameInfo) belongsToRun(serial string) bool {
+	return !m.frame.Simulated && (m.judged != nil || m.isLostPart || serial != "" || m.frame.RunID != "")
+}
+
+// runOf finds or creates the run that a frame belongs to, if there is one.
 func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 	f := m.frame
 	fresh := t.newRun(m)
-	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
+	if !m.belongsToRun(fresh.Serial) {
 		return to, nil
 	}
 	t.prefetchRepeatedSerial(m, fresh.Serial)

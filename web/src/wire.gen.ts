@@ -11215,7 +11215,7 @@ export interface components {
             from: string | null;
             /** Format: date-time */
             to: string | null;
-            /** @description LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others. */
+            /** @description LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL, FROZEN_CAMERA or RESTART. Later versions may add others. */
             reason: string;
             /** @description Explains the reason to a person. */
             detail: string;

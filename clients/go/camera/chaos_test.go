@@ -196,7 +196,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 func TestReportQueue(t *testing.T) {
 	ns := newReportQueue()
 	drop := func(first, last uint64, reason string) *pendingReport {
-		return ns.addGap(inspection.Gap{First: first, Last: last, Reason: reason}, time.Time{})
+		return ns.addGap(inspection.Gap{First: first, Last: last, Reason: reason}, &Ticket{})
 	}
 	told := func(seq uint64) *pendingReport {
 		ticket := &Ticket{}

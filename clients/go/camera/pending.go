@@ -125,6 +125,7 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 	o.Err = err
 	s.stats.Dropped++
 	seq := o.Frame.Key.Seq
+	unread, isUnread := errors.AsType[*AcquisitionError](err)
 	s.discardReport(s.reports.addGap(inspection.Gap{
 		Key:       s.key,
 		First:     seq,
@@ -136,7 +137,11 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 		RunID:     o.Frame.RunID,
 		Recipe:    o.Frame.Recipe,
 		Detail:    inspection.TruncateDetail(err.Error()),
-	}, t.takenAt))
+		IsPart:    isUnread && unread.IsPart,
+		Lot:       o.Frame.Lot,
+		WorkOrder: o.Frame.WorkOrder,
+		Product:   o.Frame.Product,
+	}, t))
 	v := s.limitsFor(o.Frame.Recipe).fallback
 	if isFrameFault(err) && !isLostFrame(err) {
 		v = inspection.Undetermined

@@ -30,7 +30,9 @@ type pendingReport struct {
 	period    *inspection.UnobservedPeriod
 	id        uint64 // id identifies the report of a period.
 	// ticket belongs to the frame whose verdict is being announced. It is nil in a report of dropped frames.
-	ticket  *Ticket
+	ticket *Ticket
+	// dropped belongs to the last frame of a gap.
+	dropped *Ticket
 	takenAt time.Time // earliest possible capture time of the report's first frame
 	sent    time.Time
 }
@@ -51,6 +53,8 @@ func (report *pendingReport) request(startedAt time.Time) *assayv1.InspectReques
 		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: m}}
 	}
 	m := proto.FromGap(*report.gap)
+	m.Header = proto.FromFrame(report.dropped.outcome.Frame)
+	m.Header.Age = durationpb.New(max(now.Sub(report.dropped.seenAt), time.Nanosecond))
 	m.Age = age
 	m.Sent = sendTime(startedAt, now)
 	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: m}}
@@ -116,27 +120,25 @@ func (q *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingRep
 	return q.evictOldest()
 }
 
-func (q *reportQueue) addGap(g inspection.Gap, takenAt time.Time) *pendingReport {
+func (q *reportQueue) addGap(g inspection.Gap, t *Ticket) *pendingReport {
 	// Try to extend the previous report instead of adding a new one. A report that has been sent must not grow, because
 	// the node's acknowledgement would then seem to cover the added frames.
 	if last := q.lastGap; last != nil && last.sent.IsZero() && canMergeGaps(g, *last.gap) {
 		last.gap.Last = g.Last
+		last.dropped = t
 		return nil
 	}
-	q.lastGap = &pendingReport{gap: &g, takenAt: takenAt}
+	q.lastGap = &pendingReport{gap: &g, dropped: t, takenAt: t.takenAt}
 	q.waiting = append(q.waiting, q.lastGap)
 	return q.evictOldest()
 }
 
 // canMergeGaps reports whether two ranges of dropped frames fit in one report. The range `next` must directly follow
-// `last` and have the same metadata.
+// `last` and have the same metadata. A lost part needs a record of its own.
 func canMergeGaps(next, last inspection.Gap) bool {
-	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxGapFrames && next.Reason == last.Reason &&
-		next.Detail == last.Detail &&
-		next.Simulated == last.Simulated &&
-		next.Serial == last.Serial &&
-		next.RunID == last.RunID &&
-		next.Recipe == last.Recipe
+	follows := next.First == last.Last+1 && next.Last-last.First < inspection.MaxGapFrames
+	return follows && !next.IsPart && !last.IsPart && next.Reason == last.Reason && next.Detail == last.Detail &&
+		next.Frame(0) == last.Frame(0)
 }
 
 func (q *reportQueue) evictOldest() *pendingReport {

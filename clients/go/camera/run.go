@@ -113,6 +113,9 @@ func (s *Stream) feed(
 			if acq.Live {
 				err = lostFrame{err}
 			}
+			if !acq.Due.IsZero() {
+				acq.Frame.Age = max(acq.Frame.Age, time.Since(acq.Due))
+			}
 			skipped(acq, s.notify(acq, s.Skip(acq.Frame, reasonNoImage, err)), false)
 			continue
 		case err != nil && ctx.Err() != nil:

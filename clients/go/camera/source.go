@@ -18,6 +18,8 @@ var ErrAcquisition = errors.New("bad image")
 type AcquisitionError struct {
 	Location string // the file or the frame of a video
 	Err      error  // what went wrong, and how to fix it
+	// IsPart is true if the image has certainly shown a part. The node then counts a part even without a serial.
+	IsPart bool
 }
 
 // Error puts the reason before the location, so that the reason stays visible on a narrow screen.

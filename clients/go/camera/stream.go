@@ -254,7 +254,10 @@ func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome 
 	if at := frame.CapturedAt; !at.IsZero() {
 		s.lastTaken = time.Now().Add(-max(frame.Age, time.Since(at)))
 	}
-	return s.reject(frame, time.Time{}, reason, err).outcome
+	t := s.newTicket(&frame, time.Time{})
+	t.seenAt = time.Now().Add(-frame.Age)
+	s.recordDrop(t, reason, err)
+	return t.outcome
 }
 
 // prepareFrame applies the stream's key and defaults to a frame, and validates it.
@@ -291,6 +294,7 @@ func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 		s:       s,
 		since:   since,
 		takenAt: s.lastTaken,
+		seenAt:  s.lastTaken,
 		decided: make(chan struct{}),
 		settled: make(chan struct{}),
 	}

@@ -43,6 +43,7 @@ type Ticket struct {
 	s       *Stream
 	since   time.Time
 	takenAt time.Time     // earliest possible capture time
+	seenAt  time.Time     // latest possible capture time, from which the age in the frame's header counts
 	decided chan struct{} // closed when there is a verdict
 	settled chan struct{} // closed when the stream has nothing more to do for the frame
 	outcome Outcome       // guarded by s.mu

@@ -329,6 +329,7 @@ class Camera:
             serial=header.serial,
             run_id=header.run_id,
             recipe=header.recipe or self._hello.recipe,
+            header=header,
         )
         gap.at.GetCurrentTime()
         self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap), frame.taken
@@ -346,6 +347,8 @@ class Camera:
                 link.notes_sent[key] = now
                 report = getattr(note, key[0])
                 report.age.FromNanoseconds(max(1, int((now - taken) * 1e9)))
+                if key[0] == "dropped":
+                    report.header.age.CopyFrom(report.age)
                 _stamp(report.sent, now)
                 return note.SerializeToString()
         if link.left_for or not (link.searched or self._judges(link.welcome)):  # another node may take the frames

@@ -31,6 +31,9 @@ type search struct {
 	belt       *inspection.Belt
 	isRepeated bool
 	cancel     context.CancelFunc
+	// mayResume is true for the last frame of a camera's session. Its parts do not count as lost parts, because the next
+	// session judges them if the belt stands still, and otherwise reports an unobserved period.
+	mayResume bool
 
 	// done is closed when the following fields are set.
 	done    chan struct{}

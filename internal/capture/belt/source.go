@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"time"
 
@@ -23,6 +24,7 @@ const (
 // Stream is the part of a camera.Stream that a Source uses.
 type Stream interface {
 	Connect(ctx context.Context) error
+	Connected() error
 	Belt(recipe string) (name string, b *inspection.Belt)
 	Budget(recipe string) time.Duration
 	FindParts(ctx context.Context, small inspection.Frame) (inspection.BeltSighting, error)
@@ -41,7 +43,7 @@ type Config struct {
 // names, and passes the frames on unchanged while that product has no belt.
 //
 // A part that was lost before its window could be cut is returned as camera.ErrAcquisition, and so becomes an
-// UNDETERMINED part. When the context of Next ends, the source ends its tracks in that way too.
+// UNDETERMINED part. When the context of Next ends, each track gets such a result too.
 type Source struct {
 	frames camera.Source
 	stream Stream
@@ -62,9 +64,13 @@ type Source struct {
 	fingerprint frozen.Fingerprint // of the last frame that the sampler has picked
 	searches    []*search          // in the order of their frames
 	tracker     *Tracker           // tracker is nil while there is no belt.
-	recipe      string             // recipe names the product of the tracks.
-	period      reportedPeriod
-	ready       []result // ready has what Next returns next.
+	// recipe names the product of the new tracks, which it has been since changeover. Older tracks are of `previous`.
+	recipe, previous string
+	changeover       time.Duration
+	// hasBegun is true once the source has searched a frame, or a node has said that there is no belt.
+	hasBegun bool
+	period   reportedPeriod
+	ready    []result // ready has what Next returns next.
 }
 
 type result struct {
@@ -175,6 +181,7 @@ func (s *Source) accept(ctx context.Context, r result) error {
 	}
 	s.last = r.acq
 	s.last.Frame.Image.Data = nil
+	isKnown := s.hasBegun || s.stream.Connected() == nil
 	recipe, b := s.stream.Belt(r.acq.Frame.Recipe)
 	if b == nil {
 		for len(s.searches) > 0 && ctx.Err() == nil {
@@ -182,6 +189,7 @@ func (s *Source) accept(ctx context.Context, r result) error {
 			s.finishSearch()
 		}
 		s.stopTracking()
+		s.hasBegun = isKnown
 		s.arrivedAt = time.Now()
 		s.latest = time.Since(s.startedAt)
 		s.ready = append(s.ready, r)
@@ -234,8 +242,15 @@ func (s *Source) finishSearch() {
 	s.searches[0] = nil
 	s.searches = s.searches[1:]
 	defer done.acq.Frame.Image.Data.Release()
+	s.reportStart(done)
+	if recipe := done.acq.Frame.Recipe; recipe != s.recipe {
+		s.previous = s.recipe
+		s.recipe = recipe
+		s.changeover = done.at
+	}
 	switch {
 	case s.tracker == nil:
+		s.changeover = math.MinInt64
 		s.tracker = NewTracker(done.belt)
 		s.period = reportedPeriod{}
 	case s.tracker.belt != done.belt && !reflect.DeepEqual(s.tracker.belt, done.belt):
@@ -248,6 +263,20 @@ func (s *Source) finishSearch() {
 	}
 }
 
+// reportStart tells the node when a live camera has begun to watch its belt. Only the node knows whether an earlier
+// session of the camera has watched it, and until when.
+func (s *Source) reportStart(first *search) {
+	if s.config.Live && !s.hasBegun {
+		s.stream.ReportUnobserved(inspection.UnobservedPeriod{
+			From:   s.startedAt.Add(first.at),
+			Reason: inspection.UnobservedRestart,
+			Detail: "the camera's client did not run, or was restarted",
+			Lot:    first.acq.Frame.Lot,
+		})
+	}
+	s.hasBegun = true
+}
+
 // stopTracking abandons the searches, and ends the tracks.
 func (s *Source) stopTracking() {
 	s.dropSearches()
@@ -257,6 +286,8 @@ func (s *Source) stopTracking() {
 	last := &search{acq: s.last, at: s.latest}
 	last.acq.Frame.Recipe = s.recipe
 	if s.config.Live {
+		_, b := s.stream.Belt(s.last.Frame.Recipe)
+		last.mayResume = b != nil
 		s.record(last, s.tracker.Interrupt())
 	} else {
 		s.record(last, s.tracker.End())
@@ -267,31 +298,55 @@ func (s *Source) stopTracking() {
 
 // record acts on the tracker's events for a frame.
 func (s *Source) record(frame *search, events Events) {
-	s.recipe = frame.acq.Frame.Recipe
 	for _, part := range events.Parts {
-		acq := frame.acquisitionOf(part)
+		if part.SeenAt < s.changeover {
+			s.recordLost(frame, part, "the product was changed before it reached the belt's line")
+			continue
+		}
+		acq := s.acquisitionOf(frame, part)
 		var videoTime time.Duration
 		if acq.VideoTime != nil {
 			videoTime = *acq.VideoTime
 		}
 		var err error
 		if acq.Frame.Image, err = frame.picture.Window(frame.belt, part, videoTime); err != nil {
-			err = &camera.AcquisitionError{Location: acq.Name, Err: err}
+			err = &camera.AcquisitionError{Location: acq.Name, Err: err, IsPart: true}
 		}
 		s.ready = append(s.ready, result{acq, err})
 	}
 	for _, part := range events.Unjudged {
-		acq := frame.acquisitionOf(part)
-		// A live camera's lost frame would get the recipe's fallback verdict, which is meant for an ejector.
-		acq.Live = false
-		// The text differs for each part, because the stream joins lost frames with the same text into one record.
-		lost := fmt.Errorf("part %d came into view, but was not seen again at the belt's line: "+
-			"its track ended at x %.0f, y %.0f", part.ID, (part.Box.X1+part.Box.X2)/2, (part.Box.Y1+part.Box.Y2)/2)
-		s.ready = append(s.ready, result{acq, &camera.AcquisitionError{Location: acq.Name, Err: lost}})
+		s.recordLost(
+			frame,
+			part,
+			fmt.Sprintf("was not seen again at the belt's line: its track ended at x %.0f, y %.0f",
+				(part.Box.X1+part.Box.X2)/2, (part.Box.Y1+part.Box.Y2)/2),
+		)
 	}
 	for _, p := range events.Periods {
 		s.report(frame.acq, p)
 	}
+}
+
+// acquisitionOf returns the metadata of a part, which keeps the product and the job order under which it came into view.
+func (s *Source) acquisitionOf(frame *search, part Part) camera.Acquisition {
+	acq := frame.acquisitionOf(part)
+	if part.SeenAt < s.changeover {
+		acq.Frame.Recipe = s.previous
+	}
+	if s.config.Live {
+		acq.Frame.InView = frame.at - part.SeenAt
+	}
+	return acq
+}
+
+// recordLost makes a part UNDETERMINED.
+func (s *Source) recordLost(frame *search, part Part, why string) {
+	acq := s.acquisitionOf(frame, part)
+	// A live camera's lost frame would get the recipe's fallback verdict, which is meant for an ejector.
+	acq.Live = false
+	lost := fmt.Errorf("part %d came into view, but %s", part.ID, why)
+	err := &camera.AcquisitionError{Location: acq.Name, Err: lost, IsPart: !frame.mayResume}
+	s.ready = append(s.ready, result{acq, err})
 }
 
 func (s *Source) report(acq camera.Acquisition, p Period) {

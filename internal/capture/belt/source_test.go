@@ -3,8 +3,10 @@ package belt
 import (
 	"context"
 	"errors"
+	"fmt"
 	"image"
 	"io"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -25,9 +27,10 @@ const (
 type film struct {
 	isLive       bool
 	next, frames int
-	// isSilent says which frames a live camera does not send, and from frozenAt on it repeats one image.
-	isSilent func(frame int) bool
-	frozenAt int
+	// isSilent says which frames a live camera does not send. In the frames for which isFrozen holds, it repeats one image.
+	isSilent, isFrozen func(frame int) bool
+	shown              int
+	pause              int // pause is the number of frames for which the belt stands still after frame 10.
 }
 
 func (f *film) Next(ctx context.Context) (acq camera.Acquisition, _ error) {
@@ -43,10 +46,10 @@ func (f *film) Next(ctx context.Context) (acq camera.Acquisition, _ error) {
 	if f.next >= f.frames {
 		return acq, io.EOF
 	}
-	shown := f.next
-	if f.frozenAt > 0 {
-		shown = min(shown, f.frozenAt)
+	if f.isFrozen == nil || !f.isFrozen(f.next) {
+		f.shown = f.next
 	}
+	shown := min(f.shown, max(f.shown-f.pause, 10))
 	pixels := make([]byte, viewLength*viewLength)
 	for x := range int(viewLength) {
 		if behindFirst := 100 + usualStep*shown - x; behindFirst > 0 && behindFirst%partPitch <= partSide {
@@ -55,7 +58,7 @@ func (f *film) Next(ctx context.Context) (acq camera.Acquisition, _ error) {
 			}
 		}
 	}
-	pixels[0] = byte(shown) // sensor noise
+	pixels[0] = byte(f.shown) // sensor noise
 	acq.Frame = inspection.Frame{Serial: "frame", RunID: "round", Lot: "LOT", Image: inspection.Image{
 		Format:      inspection.FormatRaw,
 		PixelFormat: inspection.Mono8,
@@ -79,18 +82,25 @@ func (f *film) Close() error { return nil }
 type fakeStream struct {
 	belt    func() *inspection.Belt
 	hangs   func() bool
+	recipe  func() string
 	mu      sync.Mutex
 	periods []inspection.UnobservedPeriod
+	starts  []time.Time
 }
 
 func newFakeStream() *fakeStream {
 	b := testBelt(inspection.BeltRight)
-	return &fakeStream{belt: func() *inspection.Belt { return b }, hangs: func() bool { return false }}
+	return &fakeStream{
+		belt:   func() *inspection.Belt { return b },
+		hangs:  func() bool { return false },
+		recipe: func() string { return "squares" },
+	}
 }
 
 func (s *fakeStream) Connect(context.Context) error          { return nil }
+func (s *fakeStream) Connected() error                       { return nil }
 func (s *fakeStream) Budget(string) time.Duration            { return time.Second }
-func (s *fakeStream) Belt(string) (string, *inspection.Belt) { return "squares", s.belt() }
+func (s *fakeStream) Belt(string) (string, *inspection.Belt) { return s.recipe(), s.belt() }
 
 func (s *fakeStream) FindParts(ctx context.Context, small inspection.Frame) (found inspection.BeltSighting, _ error) {
 	latency := 4 * frameTime
@@ -122,12 +132,21 @@ func (s *fakeStream) FindParts(ctx context.Context, small inspection.Frame) (fou
 func (s *fakeStream) ReportUnobserved(p inspection.UnobservedPeriod) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if p.Reason == inspection.UnobservedRestart {
+		s.starts = append(s.starts, p.From)
+		return 0
+	}
 	if p.Key.Seq == 0 {
 		s.periods = append(s.periods, p)
 		return uint64(len(s.periods))
 	}
 	s.periods[p.Key.Seq-1] = p
 	return p.Key.Seq
+}
+
+func isLostPart(err error) bool {
+	lost, ok := errors.AsType[*camera.AcquisitionError](err)
+	return ok && lost.IsPart
 }
 
 // readAll returns the source's frames, and the number of its lost parts.
@@ -220,7 +239,63 @@ func TestSourceFollowsTheProduct(t *testing.T) {
 				lost,
 			)
 		}
+		if len(stream.starts) > 0 {
+			t.Error("a camera that was running before its product had a belt reports a restart")
+		}
 	})
+}
+
+func TestPartKeepsTheProductUnderWhichItCameIntoView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stream, began := newFakeStream(), time.Now()
+		stream.recipe = func() string {
+			if time.Since(began) > 50*frameTime {
+				return "next"
+			}
+			return "squares"
+		}
+		src := NewSource(&film{isLive: true, frames: 110}, stream, Config{Live: true})
+		defer src.Close()
+		var got []string
+		for len(got) < 5 {
+			acq, err := src.Next(t.Context())
+			got = append(got, fmt.Sprint(acq.Frame.Recipe, " ", isLostPart(err)))
+			cameIntoView := acq.Due.Add(-acq.Frame.InView).Sub(began)
+			if isOld := acq.Frame.Recipe == "squares"; isOld != (cameIntoView <= 50*frameTime) {
+				t.Errorf("part %d of %s came into view after %v", len(got), acq.Frame.Recipe, cameIntoView)
+			}
+		}
+		want := []string{"squares false", "squares false", "squares true", "squares true", "next false"}
+		if !slices.Equal(got, want) {
+			t.Errorf("got the parts %q, want %q", got, want)
+		}
+		if len(stream.starts) != 1 || stream.starts[0].Sub(began) != frameTime {
+			t.Errorf("got the starts %v, want that of the first frame", stream.starts)
+		}
+	})
+}
+
+func TestShortFreezeIsAPeriodIfTheFramesUsuallyDiffer(t *testing.T) {
+	// The film goes on after three times the distance of its parts, so the boxes cannot show the freeze.
+	isLong := func(frame int) bool { return frame >= 100 && frame < 160 }
+	for name, c := range map[string]struct {
+		film    film
+		periods int
+	}{
+		"a sensor with noise":            {film{pause: 40, isFrozen: isLong}, 1},
+		"a belt that has never stopped":  {film{isFrozen: isLong}, 0},
+		"a camera that repeats at times": {film{pause: 40, isFrozen: func(n int) bool { return isLong(n) || n/4 == 11 }}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			stream := newFakeStream()
+			c.film.isLive = true
+			c.film.frames = 180
+			readAll(t, NewSource(&c.film, stream, Config{Live: true}))
+			if len(stream.periods) != c.periods {
+				t.Errorf("%s: got the periods %v, want %d", name, stream.periods, c.periods)
+			}
+		})
+	}
 }
 
 func TestFaultsOfALiveCameraBecomePeriods(t *testing.T) {
@@ -228,7 +303,7 @@ func TestFaultsOfALiveCameraBecomePeriods(t *testing.T) {
 	isFaulty := func(frame int) bool { return frame >= from && frame < to }
 	for reason, spoil := range map[inspection.UnobservedReason]func(*film, *fakeStream){
 		inspection.UnobservedLostFrames: func(f *film, _ *fakeStream) { f.isSilent = isFaulty },
-		inspection.UnobservedFrozen:     func(f *film, _ *fakeStream) { f.frozenAt, f.frames = from, to },
+		inspection.UnobservedFrozen:     func(f *film, _ *fakeStream) { f.isFrozen, f.frames = isFaulty, to },
 		inspection.UnobservedNoAnswer: func(_ *film, s *fakeStream) {
 			began := time.Now()
 			s.hangs = func() bool { return isFaulty(int(time.Since(began) / frameTime)) }

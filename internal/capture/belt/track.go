@@ -2,13 +2,15 @@ package belt
 
 import (
 	"math"
+	"time"
 )
 
 // track follows one part. While the part is not seen, its track moves on with the belt.
 type track struct {
 	// sighting is the part's last box, moved by what the belt has travelled since.
 	sighting
-	id int
+	id     int
+	seenAt time.Duration // seenAt is when the part came into view.
 	// slipAlong and slipAcross say how the part's motion differs from the belt's, as shares of the belt's shift. They
 	// allow for perspective, in which a near part moves faster than a far one.
 	slipAlong, slipAcross float64

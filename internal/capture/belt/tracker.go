@@ -10,9 +10,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// frozenAfter is how long a live camera may repeat one image. A sensor's noise changes every image, but an encoder can
-// hide that noise for some seconds.
-const frozenAfter = 10 * time.Second
+const (
+	// frozenAfter is how long any live camera may repeat one image. A sensor's noise changes every image, but an encoder
+	// can hide that noise for some seconds.
+	frozenAfter = 10 * time.Second
+	// A camera's frames usually differ once firstChanges of them have differed although no part was moving. After a
+	// repeat that did no harm, laterChanges such frames must differ.
+	firstChanges, laterChanges = 10, 1000
+)
 
 var (
 	frozenCause   = cause{inspection.UnobservedFrozen, "the camera repeats one image: restart the camera or its driver"}
@@ -36,6 +41,8 @@ type Part struct {
 	ID  int            // ID is that of the part's Track.
 	Box inspection.Box // Box is in px of the camera's frame.
 	Cut bool           // Cut is true if the border of the belt's box hides some of the part.
+	// SeenAt is the Observation.Time at which the part came into view.
+	SeenAt time.Duration
 	// Others has the boxes of the other parts in view, so that their codes are not taken for this part's.
 	Others []inspection.Box
 }
@@ -71,6 +78,9 @@ type Tracker struct {
 	// seenAt is the time up to which the belt was observed, and changedAt is the time of the last frame that was no
 	// repeat. latest also includes the frames without boxes.
 	seenAt, changedAt, latest time.Duration
+	// changesNeeded is the number of frames that must still differ before a repeat counts as a lost frame.
+	changesNeeded int
+	isRepeating   bool // isRepeating is true if the last frame was a repeat.
 	// isFollowing is false at the start, and after the tracks had to be given up.
 	isFollowing bool
 	// gap says why the frames since seenAt have no boxes. It is zero if there is no such frame.
@@ -94,7 +104,7 @@ type Tracker struct {
 
 // NewTracker returns a tracker for a valid belt, which must not be changed afterwards.
 func NewTracker(b *inspection.Belt) *Tracker {
-	return &Tracker{geometry: newGeometry(b)}
+	return &Tracker{geometry: newGeometry(b), changesNeeded: firstChanges}
 }
 
 // SetBelt continues with another belt, as after a new release of the product. The tracks stay unless the camera's frames
@@ -138,6 +148,7 @@ func (t *Tracker) Step(o Observation) Events {
 	if t.isFollowing {
 		t.follow(boxes, o.Time)
 	}
+	t.noteChange(len(boxes) == 0 || t.hasSpeed && math.Abs(t.speed) < t.belt.MaxSpeed/20)
 	if !t.isFollowing {
 		t.start(boxes)
 	}
@@ -230,10 +241,23 @@ func (t *Tracker) causeOfGap(now time.Duration) cause {
 	})
 }
 
+// noteChange learns from a frame that differs from the one before whether the camera's frames usually differ.
+func (t *Tracker) noteChange(isStill bool) {
+	switch {
+	case t.isRepeating && t.isFollowing:
+		t.changesNeeded = laterChanges
+	case isStill:
+		t.changesNeeded = max(t.changesNeeded-1, 0)
+	}
+	t.isRepeating = false
+}
+
 // stepRepeated handles a frame that is identical to the one before, and so says nothing new.
 func (t *Tracker) stepRepeated(now time.Duration) {
+	t.isRepeating = true
+	usuallyDiffers := t.changesNeeded == 0
 	switch {
-	case now-t.changedAt >= frozenAfter:
+	case now-t.changedAt >= frozenAfter, usuallyDiffers && t.reach(now-t.changedAt) > t.approach():
 		t.seenAt = t.changedAt
 		t.gap = frozenCause
 		t.checkGap(now)
@@ -264,7 +288,7 @@ func (t *Tracker) noteUnjudged(k *track) {
 }
 
 func (t *Tracker) partOf(k *track) Part {
-	part := Part{ID: k.id, Box: t.boxOf(k.extent), Cut: k.isCut()}
+	part := Part{ID: k.id, Box: t.boxOf(k.extent), Cut: k.isCut(), SeenAt: k.seenAt}
 	for _, o := range t.tracks {
 		if o != k && !k.showsSamePart(o) {
 			part.Others = append(part.Others, t.boxOf(o.extent))
@@ -290,7 +314,7 @@ func (t *Tracker) addTrack(s sighting) {
 		return
 	}
 	t.lastID++
-	k := &track{sighting: s, id: t.lastID, hits: 1, isLate: s.centre() >= t.line}
+	k := &track{sighting: s, id: t.lastID, seenAt: t.latest, hits: 1, isLate: s.centre() >= t.line}
 	// A part that is first seen behind the line gets a record only if it may lack one. That is not so if it crossed before
 	// the tracks were started, or if a reversal has brought it back.
 	crossedBeforeStart := s.centre()-t.line >= t.position

@@ -368,7 +368,7 @@ func (w *Watch) nextOverwritten() (camera.Acquisition, error) {
 	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
 		"write a new row for each image", inspection.ErrInvalid)
 	location := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
-	return camera.Acquisition{Name: name}, &camera.AcquisitionError{Location: location, Err: err}
+	return camera.Acquisition{Name: name}, &camera.AcquisitionError{Location: location, Err: err, IsPart: true}
 }
 
 // pruneRemoved forgets files that were sent successfully and then deleted by another program.

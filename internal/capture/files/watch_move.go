@@ -26,7 +26,8 @@ func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	if err != nil {
 		why = fmt.Errorf("%w; and it cannot be moved to %s: %w", why, FailedDir, err)
 	}
-	return &camera.AcquisitionError{Location: filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), Err: why}
+	location := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
+	return &camera.AcquisitionError{Location: location, Err: why, IsPart: true}
 }
 
 // Settle tells the Watch whether a node has recorded an image that Next returned. If so, the file is moved to

@@ -24,13 +24,14 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 		return camera.Acquisition{}, false, nil // The file still has no CSV row, so do not read it again.
 	}
 	f.awaitsRow = false
-	data, info, readErr := w.read(name, f)
+	data, readErr := w.read(name, f)
 	goneOrChanged := errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged)
 	if goneOrChanged || readErr == nil && w.isDuplicate(name, f, data) {
 		return camera.Acquisition{}, false, nil
 	}
 	row, rowErr := w.table.rowFor(name, f, data)
 	acq = camera.Acquisition{Name: name, Frame: row.Frame}
+	w.date(&acq.Frame, f)
 	var serialErr error
 	if !w.cfg.NoSerial && !w.table.serials {
 		acq.Frame.Serial, serialErr = serialFromName(name)
@@ -54,14 +55,20 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 	if err := w.table.assign(name, f, data); err != nil {
 		return acq, false, w.awaitRow(name, f, data, err, expired)
 	}
-	acq.Frame.Sample = w.cfg.Paced
-	acq.Frame.Backdated = acq.Frame.CapturedAt.IsZero() && info.ModTime().Before(f.missingAt)
-	acq.Frame.SeenArriving = f.since.Sub(f.missingAt) < inspection.MaxArrivalGap
-	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
 	acq.Frame.Image = image
-	acq.Frame.Age = time.Since(f.since)
 	acq.Token = w.markInFlight(name, f, data)
 	return acq, true, nil
+}
+
+// date tells the node all that is known about when a file was written, whether or not the file can be read.
+func (w *Watch) date(frame *inspection.Frame, f *watchedFile) {
+	frame.Watched = true
+	frame.Sample = w.cfg.Paced
+	frame.Backdated = frame.CapturedAt.IsZero() && f.info.ModTime().Before(f.missingAt)
+	frame.SeenArriving = f.since.Sub(f.missingAt) < inspection.MaxArrivalGap
+	frame.CapturedAt = cmp.Or(frame.CapturedAt, f.info.ModTime())
+	frame.DateConfirmed = !frame.Backdated && changedAt(f.info).Sub(frame.CapturedAt).Abs() <= inspection.FileDateTick
+	frame.Age = time.Since(f.since)
 }
 
 // decode returns the image in data, or an error if it is invalid or incomplete. readErr is the error from reading the
@@ -191,7 +198,7 @@ const stableInterval = 10 * time.Millisecond
 // read returns a file's content, or errChanged if the file may still be being written. Normally the file must be
 // unchanged since the last directory scan. A file that is overwritten constantly would never pass that test, so it only
 // has to be the same in two consecutive reads.
-func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
+func (w *Watch) read(name string, f *watchedFile) ([]byte, error) {
 	path := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
 	data, info, err := readImageFile(path, w.cfg.MaxBytes)
 	if f.rewrites < volatileScans {
@@ -206,10 +213,10 @@ func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 				)
 			}
 		}
-		return data, info, err
+		return data, err
 	}
 	if err != nil {
-		return data, info, err
+		return data, err
 	}
 	time.Sleep(stableInterval)
 	again, after, err := readImageFile(path, w.cfg.MaxBytes)
@@ -217,7 +224,7 @@ func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 		err = errChanged
 	}
 	f.info = info
-	return data, info, err
+	return data, err
 }
 
 // errTrailingZeros means that a file ends in zeros, and so may have been preallocated but not yet fully written. It

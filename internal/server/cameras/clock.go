@@ -63,8 +63,9 @@ type stepCandidate struct {
 }
 
 // estimateDelay uses the camera's timestamp to estimate how much older an image is than the client reported. The
-// arguments r.node and `sender` are the same instant, on the node's clock and on the client's wall clock.
-func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Duration {
+// arguments r.node and `sender` are the same instant, on the node's clock and on the client's wall clock. If the image
+// is known to have waited, its delay is no sign that the camera's clock was set back.
+func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time, hasWaited bool) time.Duration {
 	offset := clampAge(sender.Sub(r.camera))
 	senderDelay := offset - c.offset
 	// Report no delay if the camera's clock has stopped. Otherwise every image from this camera would appear very old.
@@ -85,7 +86,7 @@ func (c *clockEstimator) estimateDelay(r clockSample, sender time.Time) time.Dur
 	// while senderDelay stays near zero. That is clearly a clock step, so there is no need to wait for detectStep.
 	sharedClock := senderDelay.Abs() <= maxJitter && (c.baseline.node.IsZero() || late-senderDelay > maxJitter)
 	switch {
-	case late <= 0 || sharedClock || late > maxJitter && c.detectStep(r):
+	case late <= 0 || sharedClock || late > maxJitter && !hasWaited && c.detectStep(r):
 		c.known = true
 		c.offset = offset
 		c.baseline = r
@@ -115,6 +116,21 @@ func (c *clockEstimator) withoutSummerTime(delay, previous time.Duration, r cloc
 		return delay
 	}
 	return max(rest, 0)
+}
+
+// waitOf returns how long a file with the given delay has waited in a watched folder, and whether that is certain. It
+// returns 0 if coarse dates or a camera's time zone can explain the delay.
+func (c *clockEstimator) waitOf(f *inspection.Frame, delay time.Duration) (waited time.Duration, isConfirmed bool) {
+	switch {
+	case !f.Watched || f.Sample:
+		return 0, false
+	// A file that was seen arriving cannot have waited long, so a long delay means that a clock was set.
+	case f.DateConfirmed && (!f.SeenArriving || delay <= inspection.MaxArrivalGap):
+		return min(delay, inspection.MaxAge), true
+	case delay <= inspection.FileDateTick, f.Backdated && !c.known:
+		return 0, false
+	}
+	return min(delay, inspection.MaxAge), false
 }
 
 // isOld reports whether a delay from estimateDelay is too long for a file that has only just been written.

@@ -59,6 +59,9 @@ type camera struct {
 	// use.
 	missedUntil  time.Time
 	droppedField droppedField
+	// seenAt is when the session seenIn last sent a message, if the camera runs freely. savedSeenAt is in the database.
+	seenAt, savedSeenAt time.Time
+	seenIn              inspection.FrameKey
 }
 
 type viewKey struct{ line, station, view string }
@@ -213,13 +216,14 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
 		sample := clockSample{received.Add(-at.Age - at.Uncertainty), f.CapturedAt}
-		delay := c.camera.clock.estimateDelay(sample, senderNow.Add(-at.Age))
+		delay := c.camera.clock.estimateDelay(sample, senderNow.Add(-at.Age), f.DateConfirmed && !f.SeenArriving)
 		if f.SeenArriving {
 			delay = c.camera.clock.withoutSummerTime(delay, c.camera.lastDelay, sample)
 		}
 		c.camera.lastDelay = delay
 		at.Uncertainty = min(at.Uncertainty+c.camera.lastDelay, inspection.MaxAge)
 		at.OldFile = f.Backdated && !f.Sample && c.camera.clock.isOld(c.camera.lastDelay)
+		at.Waited, at.WaitConfirmed = c.camera.clock.waitOf(f, delay)
 	// The frame is a retry and states neither its capture time nor its age, so it could be arbitrarily old.
 	case f.Age <= 0 && f.Attempt > 1:
 		at.Uncertainty = inspection.MaxAge

@@ -22,7 +22,12 @@ type Belts interface {
 	FindParts(ctx context.Context, job inspection.Job) (inspection.BeltSighting, error)
 	// RecordUnobserved returns nil once the period is durable.
 	RecordUnobserved(ctx context.Context, p inspection.UnobservedPeriod) error
+	// SeenBefore returns when any node last heard from the camera's previous session, or the zero time if none has.
+	SeenBefore(ctx context.Context, key inspection.FrameKey) (time.Time, error)
 }
+
+// restartMargin allows for the parts that had passed the line, but had no record yet, when a camera's client ended.
+const restartMargin = time.Second
 
 // acceptBoxRequest starts the search for parts in a small frame. A returned error ends the whole stream.
 func (st *stream) acceptBoxRequest(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
@@ -97,23 +102,42 @@ func (st *stream) buildBoxJob(
 // receiveUnobserved records a period in which the camera could not follow its belt.
 func (st *stream) receiveUnobserved(m *assayv1.Unobserved, received time.Time) error {
 	p := proto.ToUnobserved(st.key, m, received)
-	began := inspection.Capture{Received: received, Age: received.Sub(p.From)}
-	order, _ := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, began, "")
-	p.Recipe = cmp.Or(inspection.CleanName(p.Recipe), st.recipe, order.Recipe)
-	p.Lot = cmp.Or(inspection.CleanName(p.Lot), order.Lot)
+	p.Recipe = inspection.CleanName(p.Recipe)
+	p.Lot = inspection.CleanName(p.Lot)
 	p.Detail = inspection.TruncateDetail(p.Detail)
 	if err := p.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "unobserved: "+err.Error())
 	}
 	return st.recordReport("unobserved", &assayv1.Recorded{Unobserved: []uint64{m.GetReport()}}, func() error {
-		// A period stands beside the yield, and so concerns only production.
-		if st.simulated || st.svc.deps.Belts == nil || st.isInSetupSince(began) {
+		if st.simulated || st.svc.deps.Belts == nil {
 			return nil
 		}
 		return st.withSemaphore(st.svc.reportSlots, func(ctx context.Context) error {
-			return st.svc.deps.Belts.RecordUnobserved(ctx, p)
+			return st.recordUnobserved(ctx, p, received)
 		})
 	})
+}
+
+func (st *stream) recordUnobserved(ctx context.Context, p inspection.UnobservedPeriod, received time.Time) error {
+	if p.Reason == inspection.UnobservedRestart {
+		seen, err := st.svc.deps.Belts.SeenBefore(ctx, st.key)
+		if err != nil || seen.IsZero() {
+			return err
+		}
+		away := min(max(p.From.Sub(seen), 0)+restartMargin, inspection.MaxAge-p.Duration)
+		p.From = p.From.Add(-away)
+		p.Duration += away
+	}
+	began := inspection.Capture{Received: received, Age: received.Sub(p.From)}
+	// As for a sample, only the best estimate counts. Otherwise the whole downtime of the node would be in doubt.
+	began.Sample = p.Reason == inspection.UnobservedRestart
+	if st.isInSetupSince(began) {
+		return nil // A period stands beside the yield, and so concerns only production.
+	}
+	order, _ := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, began, "")
+	p.Recipe = cmp.Or(p.Recipe, st.recipe, order.Recipe)
+	p.Lot = cmp.Or(p.Lot, order.Lot)
+	return st.svc.deps.Belts.RecordUnobserved(ctx, p)
 }
 
 // isInSetupSince reports whether the camera's station has been in setup mode from the given moment until now.

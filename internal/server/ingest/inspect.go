@@ -87,6 +87,9 @@ func (st *stream) receiveLoop() error {
 		}
 		received := time.Now()
 		st.camera.Touch()
+		if st.freeRunning && !st.files && !st.simulated {
+			st.camera.NoteSeen()
+		}
 		var err error
 		switch m := up.Msg.GetMessage().(type) {
 		case *assayv1.InspectRequest_Frame:

@@ -17,12 +17,12 @@ import (
 // leaves job.Recipe nil.
 func (s *InspectionService) resolveJob(job *inspection.Job, repeats *frozen.History) error {
 	f := &job.Frame
-	order, orderUncertainty := s.deps.JobOrders.OrderAt(f.Key.Line, f.Key.Station, f.Capture, f.Recipe)
+	order, known, doubt := s.orderOf(f)
 	// Record which job order applies to the frame. Job orders do not restrict a simulated frame that names its own
 	// recipe.
 	if !f.Simulated || f.Recipe == "" {
-		job.OrderDoubt = orderUncertainty
-		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
+		job.OrderDoubt = doubt
+		f.Capture.Order = max(known, inspection.BeforeOrders)
 	}
 	order.Fill(f)
 	f.Recipe = cmp.Or(f.Recipe, inspection.NoRecipe)
@@ -49,6 +49,28 @@ func (s *InspectionService) resolveJob(job *inspection.Job, repeats *frozen.Hist
 		stamp(f, job.Recipe)
 	}
 	return nil
+}
+
+// orderOf returns the job order to which a frame or a lost frame belongs. That is the order of its own time, which for a
+// watched file is its date, and for a belt's part is when it came into view. `known` is the value for Capture.Order.
+func (s *InspectionService) orderOf(
+	f *inspection.Frame,
+) (order inspection.JobOrder, known inspection.Instant, doubt string) {
+	c := f.Capture
+	latest, latestDoubt := s.deps.JobOrders.OrderAt(f.Key.Line, f.Key.Station, c, f.Recipe)
+	if c.Waited == 0 && f.InView == 0 {
+		return latest, latest.Since, latestDoubt
+	}
+	c.Age = min(c.Age+c.Waited+min(max(f.InView, 0), inspection.MaxAge), inspection.MaxAge)
+	c.Uncertainty -= c.Waited
+	order, doubt = s.deps.JobOrders.OrderAt(f.Key.Line, f.Key.Station, c, f.Recipe)
+	if c.Waited > 0 && !c.WaitConfirmed {
+		doubt = latestDoubt
+		if doubt == "" && !order.BooksLike(latest) {
+			doubt = "the image may have been taken before or after the last changeover: measure the part again"
+		}
+	}
+	return order, latest.Since, doubt
 }
 
 // runPipeline gives a job its priority and deadline, and has it judged and recorded. See Pipeline.Inspect for errors.

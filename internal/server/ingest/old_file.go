@@ -1,20 +1,13 @@
 package ingest
 
-import (
-	"time"
-
-	"github.com/assay-vision/assay/inspection"
-)
-
-// fileDateTick is the resolution of dates in the coarsest file system, FAT.
-const fileDateTick = 2 * time.Second
+import "github.com/assay-vision/assay/inspection"
 
 // isOldFile reports whether the date of a frame's file keeps the frame from passing. That is so if the file was moved
 // into its folder long after it was written, or if only the date casts doubt on the station's mode or job order. The
 // argument `stated` is the recipe that the frame or its camera has named.
 func (s *InspectionService) isOldFile(job *inspection.Job, stated string) bool {
 	f := &job.Frame
-	if f.Simulated || f.CapturedAt.IsZero() || f.Capture.Uncertainty <= fileDateTick {
+	if f.Simulated || f.CapturedAt.IsZero() || f.Capture.Uncertainty <= inspection.FileDateTick {
 		return false
 	}
 	undated := f.Capture

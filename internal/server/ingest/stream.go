@@ -349,9 +349,7 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 	g.Recipe = inspection.CleanName(g.Recipe)
 	g.Reason = sanitizeText(g.Reason)
 	g.Detail = inspection.TruncateDetail(g.Detail)
-	if g.Recipe == "" && st.recipe == "" {
-		g.Recipe = st.currentOrder().Recipe
-	}
+	st.applyOrder(&g, m)
 	if err := g.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
 	}
@@ -363,7 +361,9 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 	}
 	g.Setup = st.setupOf(m, g.First)
 	g.Simulated = g.Simulated || g.Setup != 0
-	armed := st.armedStation().NoteGap(st.ctx, g)
+	station := st.armedStation()
+	g.IsPart = g.IsPart && station == nil // At an armed station, the controller's requests count the parts.
+	armed := station.NoteGap(st.ctx, g)
 	slots := st.svc.reportSlots
 	// Recording a range of dropped frames may read thousands of results. Record only one range at a time, so that other
 	// frames in the same commit are not delayed for long.
@@ -378,6 +378,22 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 			return st.svc.deps.Pipeline.RecordGap(ctx, g)
 		})
 	})
+}
+
+// applyOrder completes a gap as its last frame would have been completed.
+func (st *stream) applyOrder(g *inspection.Gap, m *assayv1.Dropped) {
+	f := proto.ToFrame(st.key, m.GetHeader(), nil)
+	f.CleanNames()
+	f.Recipe = cmp.Or(g.Recipe, st.recipe)
+	f.Simulated = g.Simulated
+	f.Capture = st.camera.EstimateCapture(&f, proto.ToSendTime(m.GetSent()), time.Now())
+	order, _, _ := st.svc.orderOf(&f)
+	order.Fill(&f)
+	g.Recipe = f.Recipe
+	g.Lot = f.Lot
+	g.WorkOrder = f.WorkOrder
+	g.Product = f.Product
+	g.Fields = f.Fields
 }
 
 // withSemaphore waits for a free slot in the semaphore, and then calls `record`. It gives up if the stream ends first.

@@ -299,7 +299,7 @@ type UnobservedPeriod struct {
 	Lot  string                 `protobuf:"bytes,5,opt,name=lot,proto3" json:"lot,omitempty"`
 	From *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
 	To   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
-	// LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL or FROZEN_CAMERA. Later versions may add others.
+	// LOST_FRAMES, NO_ANSWER, BAD_IMAGE, TOO_FAST, REVERSAL, FROZEN_CAMERA or RESTART. Later versions may add others.
 	Reason string `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Explains the reason to a person.
 	Detail string `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`

@@ -934,6 +934,7 @@ export const en = (part: string) => ({
     cause: 'Cause',
     latest: (n: number) => `The latest ${n} are shown.`,
     reasons: byValue({
+      RESTART: 'The camera agent did not run',
       LOST_FRAMES: 'Images were lost',
       NO_ANSWER: 'No node answered',
       BAD_IMAGE: 'The image was unusable',

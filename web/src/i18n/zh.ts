@@ -872,6 +872,7 @@ export const zh = (part: string): Texts => ({
     cause: '原因',
     latest: (count) => `仅显示最近 ${count} 个。`,
     reasons: {
+      RESTART: '采集程序未运行',
       LOST_FRAMES: '图像丢失',
       NO_ANSWER: '节点无响应',
       BAD_IMAGE: '图像不可用',

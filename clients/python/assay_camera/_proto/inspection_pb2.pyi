@@ -294,7 +294,7 @@ class Job(_message.Message):
     def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., expiry: _Optional[str] = ..., guest: bool = ..., link_test: bool = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
-    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat", "sample", "backdated", "seen_arriving", "fields")
+    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor", "camera_settings", "camera_serial", "deliberate_repeat", "sample", "backdated", "seen_arriving", "watched", "date_confirmed", "in_view", "fields")
     class FieldsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -332,6 +332,9 @@ class FrameHeader(_message.Message):
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
     BACKDATED_FIELD_NUMBER: _ClassVar[int]
     SEEN_ARRIVING_FIELD_NUMBER: _ClassVar[int]
+    WATCHED_FIELD_NUMBER: _ClassVar[int]
+    DATE_CONFIRMED_FIELD_NUMBER: _ClassVar[int]
+    IN_VIEW_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
     seq: int
     attempt: int
@@ -363,8 +366,11 @@ class FrameHeader(_message.Message):
     sample: bool
     backdated: bool
     seen_arriving: bool
+    watched: bool
+    date_confirmed: bool
+    in_view: _duration_pb2.Duration
     fields: _containers.ScalarMap[str, str]
-    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ..., sample: bool = ..., backdated: bool = ..., seen_arriving: bool = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ..., camera_settings: _Optional[str] = ..., camera_serial: _Optional[str] = ..., deliberate_repeat: bool = ..., sample: bool = ..., backdated: bool = ..., seen_arriving: bool = ..., watched: bool = ..., date_confirmed: bool = ..., in_view: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., fields: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Announced(_message.Message):
     __slots__ = ("seq", "verdict", "reason", "at", "simulated", "age", "sent")
@@ -385,7 +391,7 @@ class Announced(_message.Message):
     def __init__(self, seq: _Optional[int] = ..., verdict: _Optional[_Union[_types_pb2.Verdict, str]] = ..., reason: _Optional[str] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., simulated: bool = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ...) -> None: ...
 
 class Dropped(_message.Message):
-    __slots__ = ("first_seq", "last_seq", "reason", "simulated", "at", "serial", "recipe", "detail", "run_id", "age", "sent")
+    __slots__ = ("first_seq", "last_seq", "reason", "simulated", "at", "serial", "recipe", "detail", "run_id", "age", "sent", "header", "is_part")
     FIRST_SEQ_FIELD_NUMBER: _ClassVar[int]
     LAST_SEQ_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -397,6 +403,8 @@ class Dropped(_message.Message):
     RUN_ID_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
     SENT_FIELD_NUMBER: _ClassVar[int]
+    HEADER_FIELD_NUMBER: _ClassVar[int]
+    IS_PART_FIELD_NUMBER: _ClassVar[int]
     first_seq: int
     last_seq: int
     reason: str
@@ -408,7 +416,9 @@ class Dropped(_message.Message):
     run_id: str
     age: _duration_pb2.Duration
     sent: SendTime
-    def __init__(self, first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., reason: _Optional[str] = ..., simulated: bool = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., serial: _Optional[str] = ..., recipe: _Optional[str] = ..., detail: _Optional[str] = ..., run_id: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ...) -> None: ...
+    header: FrameHeader
+    is_part: bool
+    def __init__(self, first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., reason: _Optional[str] = ..., simulated: bool = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., serial: _Optional[str] = ..., recipe: _Optional[str] = ..., detail: _Optional[str] = ..., run_id: _Optional[str] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., header: _Optional[_Union[FrameHeader, _Mapping]] = ..., is_part: bool = ...) -> None: ...
 
 class Boxes(_message.Message):
     __slots__ = ("seq", "parts", "violation", "error")
