@@ -33,8 +33,6 @@ test('a contained board shows why it is held, and what was found', async ({ node
   const interlock = async (serial: string) =>
     (await fetch(`${node.url}v1/interlock?line=demo&station=aoi&serial=${serial}`)).status
   const defective = readBoards(node).filter((board) => board.defects.length > 0)
-  // The node runs on a copy of the prepared folder, which counts as a restore.
-  await node.cli(['free', '--all', '--reason=a copy'])
   const dryRun = await node.cli(['replay', recipe, '--contain', '--since=1h'])
   const [id] = /c-[0-9a-f]{8}/.exec(dryRun)!
   for (const { serial } of defective) {
@@ -84,7 +82,6 @@ test('the alarm of a rollback leads to a containment, which refuses a mistyped s
   page,
   review,
 }) => {
-  await node.cli(['free', '--all', '--reason=a copy'])
   await inspectBoards(node, readBoards(node))
   await node.waitForImages()
   await review.open(node)

@@ -239,7 +239,12 @@ export class NodePool {
     const node = this.create(setup)
     cpSync(snapshot.dir, node.dir, { recursive: true })
     await node.start()
-    if (setup.populate) await node.waitUntilReady()
+    if (setup.populate) {
+      await node.waitUntilReady()
+      // A copy of a database counts as a restore, which stops all its parts.
+      const hasParts = (await node.resultsFromCli()).length > 0
+      if (hasParts) await node.cli(['free', '--all', '--reason=a copy'])
+    }
     return node
   }
 
