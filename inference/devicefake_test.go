@@ -3,11 +3,14 @@
 package inference
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"image"
+	"image/png"
 	"iter"
 	"log/slog"
 	"math"
@@ -60,6 +63,7 @@ type simulatedDevice struct {
 	hang     chan struct{}  // hang, if not nil, blocks every run until the channel is closed.
 	wrong    bool           // wrong makes the model return incorrect scores.
 	blind    bool           // blind makes the model miss every defect, and leaves its weak scores as they are.
+	sees     byte           // sees is added to every pixel value, so that the model finds defects in good parts.
 	mixesAt  int            // mixesAt, if it is not 0, is the batch size from which the last slot repeats the first.
 	broken   error          // broken, if not nil, is the error that every run returns.
 	failsOn  byte           // failsOn is a pixel value that makes a batch fail.
@@ -227,6 +231,7 @@ func (b *echoBatch) Run() ([]decode.Output, error) {
 		if value < 190 {
 			value -= min(value, d.darkens[b.session.graph])
 		}
+		value += min(d.sees, 255-value)
 		if d.wrong {
 			value /= 2
 		}
@@ -344,6 +349,9 @@ func echoModels(t *testing.T, c rigConfig) *models.Repository {
 		"spots/1/model.onnx":   {Data: []byte("g")},
 		"spots/1/golden/a.png": {Data: goldenPNG(t)},
 	}
+	var good bytes.Buffer
+	mustSucceed(t, png.Encode(&good, image.NewGray(image.Rect(0, 0, 8, 8))))
+	files["spots/1/golden/good.png"] = &fstest.MapFile{Data: good.Bytes()}
 	if c.graph != nil {
 		files["spots/1/model.onnx"].Data = c.graph
 	}

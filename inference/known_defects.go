@@ -25,10 +25,10 @@ const (
 // Prepare uses it, and afterwards only Engine.followKnownDefects.
 type triedImages map[uint32]bool
 
-// auditKnownDefects inspects the product's known defects on the CPU, if a model lacks a defect to test accelerators on.
+// auditKnownDefects inspects the product's known defects on the CPU, if a golden set has no defect to test accelerators on.
 // The accelerators that run the model, or get it later, must reproduce what the CPU finds.
 func (e *Engine) auditKnownDefects(ctx context.Context, in *instance) {
-	if e.knownDefects == nil || !slices.ContainsFunc(in.checkedModels(), (*loadedModel).LacksDefect) {
+	if e.knownDefects == nil || !slices.ContainsFunc(in.checkedModels(), (*loadedModel).NeedsKnownDefects) {
 		return
 	}
 	read, found := 0, 0

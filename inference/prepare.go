@@ -192,7 +192,7 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 		if other.key.model != key.model || !other.recipe.SameReference(r) {
 			continue
 		}
-		if slices.ContainsFunc(other.checkedModels(), (*loadedModel).LacksDefect) {
+		if slices.ContainsFunc(other.checkedModels(), (*loadedModel).NeedsKnownDefects) {
 			break // This recipe's product may have a known defect, on which the accelerators must first be tested.
 		}
 		in := *other

@@ -22,8 +22,9 @@ const (
 	maxAudited = 4
 )
 
-// LacksDefect reports whether the node has an accelerator, but no defect of this model to test it on.
-func (m *Model) LacksDefect() bool { return !m.hasDefect.Load() && m.pool.HasAccelerator() }
+// NeedsKnownDefects reports whether the node has an accelerator, but the model's golden set has no defect to test it on.
+// Each product that uses the model then tests the accelerator on its own defects.
+func (m *Model) NeedsKnownDefects() bool { return !m.hasGoldenDefect && m.pool.HasAccelerator() }
 
 // IsUnproven reports whether an accelerator runs the model that has not yet reproduced one of its defects.
 func (m *Model) IsUnproven() bool {
@@ -145,6 +146,7 @@ func (a *Audit) Compare(ctx context.Context, called []float64) (showsDefect bool
 			if successor := m.placement.Load().liveReplicaOn(r.accelerator); successor != nil {
 				successor.close() // The device has failed and returned while p.loading was released.
 			}
+			p.withdrawProof(m, r.accelerator)
 			p.refuse(m, r.accelerator, err)
 			lostOne = true
 		}

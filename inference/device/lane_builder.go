@@ -37,6 +37,8 @@ type laneBuilder struct {
 	space  plan.LaneSpace
 	cases  verification
 	graphs backend.GraphCache
+	// earlier is the record of the device's earlier service.
+	earlier trust
 }
 
 var _ plan.LaneRunner = (*laneBuilder)(nil)
@@ -55,6 +57,7 @@ func (p *Pool) newLaneBuilder(ctx context.Context, m *Model, d *accelerator, var
 	r.live, r.cancel = context.WithCancelCause(d.context())
 	r.proven.Store(cases.showDefect())
 	b := &laneBuilder{laneReplica: r, cases: cases}
+	b.earlier, _ = p.readTrust(m, d)
 	sizes := b.sizes()
 	b.space = plan.LaneSpace{
 		Variant: variant,
@@ -104,6 +107,8 @@ func (b *laneBuilder) Add(ctx context.Context, size int) error {
 	}
 	isNewSize := len(b.all) > 0 && !slices.ContainsFunc(b.all, func(l *lane) bool { return l.Size() == size })
 	switch {
+	case errors.Is(err, inspection.ErrGolden) && slices.Contains(b.earlier.Sizes, size) && b.earlier.isOpenToDoubt():
+		return err // Leaving this size out would not undo the frames that it has judged.
 	case len(b.all) == 0, ctx.Err() != nil, b.live.Err() != nil, errors.Is(err, plan.ErrNoMemory):
 		return err
 	case errors.Is(err, inspection.ErrGolden) && !isNewSize:

@@ -139,7 +139,7 @@ func (p *Pool) refuse(m *Model, d *accelerator, err error) {
 		return
 	}
 	m.refusals[d] = err
-	if wrong, ok := errors.AsType[*golden.MismatchError](err); ok && wrong.Expected == cpuOutputs {
+	if wrong, ok := errors.AsType[*golden.MismatchError](err); ok {
 		p.distrust(m, d, wrong)
 	}
 	if d.status().State == inspection.DeviceReady { // avoid logging every failed recovery attempt

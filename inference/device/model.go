@@ -6,6 +6,7 @@ import (
 	"image"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,12 +51,14 @@ type Model struct {
 	// hasDefect is true once the golden set or `defects` has a sample on which an accelerator can show that it sees
 	// defects.
 	hasDefect atomic.Bool
+	// hasGoldenDefect is true if the golden set has such a sample.
+	hasGoldenDefect bool
 
 	// Pool.loading guards the remaining fields.
 	traits   map[string]graphTraits
 	rates    map[*device]float64    // rates has the measured samples per second on each device.
 	refusals map[*accelerator]error // refusals says why an accelerator cannot run the model.
-	trusts   map[*accelerator]trust // trusts has the records that were written since the model was opened.
+	trusts   sync.Map               // trusts has the record of each *accelerator, if it was written since the model was opened.
 	// otherCPUGraphs contains further variants on the CPU, by name. The CPU needs an accelerator's own variant to share
 	// its frames, or to check its outputs. A nil entry means that loading failed.
 	otherCPUGraphs map[string]*cpuReplica
@@ -74,7 +77,6 @@ func (p *Pool) NewModel(source *models.Model, onStep func(what string)) (*Model,
 		traits:         map[string]graphTraits{},
 		rates:          map[*device]float64{},
 		refusals:       map[*accelerator]error{},
-		trusts:         map[*accelerator]trust{},
 		otherCPUGraphs: map[string]*cpuReplica{},
 	}
 	if onStep == nil {
@@ -88,9 +90,10 @@ func (p *Pool) NewModel(source *models.Model, onStep func(what string)) (*Model,
 			m.unproven = append(m.unproven, name)
 		}
 	}
-	m.hasDefect.Store(slices.ContainsFunc(manifest.Golden.Images, func(image models.GoldenImage) bool {
+	m.hasGoldenDefect = slices.ContainsFunc(manifest.Golden.Images, func(image models.GoldenImage) bool {
 		return manifest.ShowsDefect(models.DefaultVariant, image)
-	}))
+	})
+	m.hasDefect.Store(m.hasGoldenDefect)
 	m.placement.Store(&placement{})
 	var err error
 	if m.Specs, err = SpecsOf(*manifest); err == nil {

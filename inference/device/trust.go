@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,16 +17,25 @@ import (
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// trust is what a node remembers about a model version on an accelerator, so that a restart forgets neither unchecked
-// parts nor a disagreement. There is no record while the device has reproduced a defect, or has judged nothing.
+// trust is what a node remembers about a model version on an accelerator, so that a restart forgets neither that the
+// device has judged frames nor a disagreement.
 type trust struct {
 	// Driver names the device, its driver and the runtime with which the record was written.
 	Driver string `json:"driver"`
-	// Reason is empty while the device judges frames without having reproduced a defect. Otherwise it says how the
-	// device disagreed with the CPU at the time At.
+	// Proven is true if the device has reproduced a defect.
+	Proven bool `json:"proven,omitempty"`
+	// Sizes lists the batch sizes with which the device has been in service.
+	Sizes []int `json:"sizes,omitempty"`
+	// Reason is empty while the device agrees with the CPU. Otherwise it says how the device disagreed at the time At.
 	Reason string    `json:"reason,omitempty"`
 	At     time.Time `json:"at,omitzero"`
+	// IsHarmless is true if the device has judged no frame that the disagreement casts doubt on.
+	IsHarmless bool `json:"harmless,omitempty"`
 }
+
+// isOpenToDoubt reports whether wrong outputs make the frames suspect that the record stands for. If a proven device is
+// wrong when a model is opened on it, it has probably gone wrong since, as after a fault or with a new driver.
+func (t trust) isOpenToDoubt() bool { return t.Reason == "" && !t.Proven }
 
 func (p *Pool) driverOf(d *accelerator) string {
 	return d.Name + ", " + d.Driver + ", " + p.config.Planning.Library
@@ -41,8 +52,8 @@ func (p *Pool) trustFile(m *Model, d *accelerator) string {
 
 // readTrust returns the record of a model on a device. A record that cannot be read counts as one of unchecked parts.
 func (p *Pool) readTrust(m *Model, d *accelerator) (t trust, found bool) {
-	if t, found = m.trusts[d]; found {
-		return t, true
+	if written, ok := m.trusts.Load(d); ok {
+		return written.(trust), true
 	}
 	data, err := os.ReadFile(p.trustFile(m, d))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +66,7 @@ func (p *Pool) readTrust(m *Model, d *accelerator) (t trust, found bool) {
 }
 
 func (p *Pool) writeTrust(m *Model, d *accelerator, t trust) {
-	m.trusts[d] = t
+	m.trusts.Store(d, t)
 	file := p.trustFile(m, d)
 	if file == "" {
 		return
@@ -68,28 +79,53 @@ func (p *Pool) writeTrust(m *Model, d *accelerator, t trust) {
 
 // noteInService updates the record of a replica that gets frames. Clients of raw tensors judge no parts.
 func (p *Pool) noteInService(m *Model, r *laneReplica) {
+	if m.forTensors {
+		return
+	}
 	d := r.accelerator
-	switch t, found := p.readTrust(m, d); {
-	case m.forTensors:
-	case !r.proven.Load() && t != (trust{Driver: p.driverOf(d)}):
-		p.writeTrust(m, d, trust{Driver: p.driverOf(d)})
-	case r.proven.Load() && found:
-		delete(m.trusts, d)
-		_ = os.Remove(p.trustFile(m, d)) // A record that stays only makes a later disagreement hold more parts.
+	t, _ := p.readTrust(m, d)
+	next := trust{Driver: p.driverOf(d), Proven: r.proven.Load()}
+	if t.Driver == next.Driver {
+		next.Sizes = slices.Clone(t.Sizes)
+	}
+	for _, l := range r.all {
+		next.Sizes = append(next.Sizes, l.Size())
+	}
+	slices.Sort(next.Sizes)
+	next.Sizes = slices.Compact(next.Sizes)
+	if !reflect.DeepEqual(t, next) {
+		p.writeTrust(m, d, next)
 	}
 }
 
-// distrust acts on a disagreement with the CPU, if the device has judged frames without having reproduced a defect. A
-// device that is refused before its first frame has passed no part, and the next start will check it in the same way.
+// withdrawProof is called before distrust if a replica in service disagrees. The defect that it has reproduced then says
+// nothing about its other frames, because a device can be blind to only some defects.
+func (p *Pool) withdrawProof(m *Model, d *accelerator) {
+	if t, _ := p.readTrust(m, d); t.Proven {
+		t.Proven = false
+		p.writeTrust(m, d, t)
+	}
+}
+
+// distrust acts on wrong outputs. A device that disagrees with the CPU loses the model until its driver changes, and the
+// parts that it has passed become suspect. A device that only fails a golden set is checked again at the next start.
 func (p *Pool) distrust(m *Model, d *accelerator, wrong *golden.MismatchError) {
-	m.refusals[d] = disagreementError(wrong.Summary())
-	if t, found := p.readTrust(m, d); !found || t.Reason != "" {
+	before, found := p.readTrust(m, d)
+	t := trust{Driver: p.driverOf(d), Reason: wrong.Summary(), At: time.Now().UTC()}
+	t.IsHarmless = !found || !before.isOpenToDoubt()
+	if wrong.Expected == cpuOutputs {
+		m.refusals[d] = disagreementError(t.Reason)
+	} else if t.IsHarmless {
 		return
 	}
-	t := trust{Driver: p.driverOf(d), Reason: wrong.Summary(), At: time.Now().UTC()}
+	if before.Reason != "" {
+		return // The earlier disagreement must stay, because it is reported again at each start.
+	}
 	p.writeTrust(m, d, t)
-	m.logOn(&d.device).
-		Error("the device disagrees with the CPU; the parts that it passed are suspect", "reason", t.Reason)
+	if !t.IsHarmless {
+		m.logOn(&d.device).
+			Error("the device disagrees with the CPU; the parts that it passed are suspect", "reason", t.Reason)
+	}
 	p.report(m, d, t)
 }
 
@@ -109,7 +145,7 @@ func (p *Pool) refuseDistrusted(m *Model, d *accelerator) bool {
 }
 
 func (p *Pool) report(m *Model, d *accelerator, t trust) {
-	if p.config.OnDisagreement != nil {
+	if p.config.OnDisagreement != nil && !t.IsHarmless {
 		p.config.OnDisagreement(inspection.Disagreement{Device: d.ID, Model: m.Source.Ref, Reason: t.Reason, At: t.At})
 	}
 }
